@@ -18,19 +18,14 @@ def render_channels_file(settings: Settings) -> str:
         raise ValueError("alert_mail needs a mail server: set site_mail_relay, which the site's own mail uses, too")
     mail = read_alert_mail_settings(settings)
     account = {"user": mail.relay.user, "password": mail.relay.password} if mail and mail.relay.user else {}
-    return (
-        json.dumps(
-            {
-                "": f"{MANAGED_HEADER} (tasks/watch.py). Root's alone: the addresses may hold secrets.",
-                "cluster": settings.cluster_name,
-                "mail": settings.alert_mail,
-                "sender": mail.sender if mail else settings.site.admin_mail,
-                "relay": settings.site_mail_relay,
-                **account,
-                "url": settings.alert_url,
-                "alive": settings.alert_alive_url,
-            },
-            indent=1,
-        )
-        + "\n"
-    )
+    content = {
+        "": f"{MANAGED_HEADER} (tasks/watch.py). Root's alone: the addresses may hold secrets.",
+        "cluster": settings.cluster_name,
+        "mail": settings.alert_mail,
+        "sender": mail.sender if mail else settings.site.admin_mail,
+        "relay": settings.site_mail_relay,
+        **account,
+        "url": settings.alert_url,
+        "alive": settings.alert_alive_url,
+    }
+    return json.dumps(content, indent=1) + "\n"

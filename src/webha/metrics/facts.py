@@ -17,6 +17,8 @@ class Exporters(Probe[dict[str, ExporterState]]):
     + units: the name of an exporter's systemd unit, or a tuple of such names
     """
 
+    unreadable = "cannot read the state of the exporters from systemd: check systemctl status 'prometheus-*'"
+
     def command(self, units: str | tuple[str, ...]) -> str:
         """Return the script that queries systemd and reads each exporter process's environment."""
         quoted_units = " ".join(map(quote, to_tuple(units)))

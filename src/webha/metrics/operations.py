@@ -33,11 +33,7 @@ def exporter_services(exporters: Iterable[ExporterUnit]) -> Commands:
       be in place
     """
     desired_digests = {exporter.unit: exporter.digest for exporter in exporters}
-    states = read_or_refuse(
-        Exporters,
-        "cannot read the state of the exporters from systemd: check systemctl status 'prometheus-*'",
-        units=tuple(desired_digests),
-    )
+    states = read_or_refuse(Exporters, units=tuple(desired_digests))
     outdated_units = [
         unit for unit in find_units_to_restart(states, desired_digests) if not is_masked(states[unit].enabled)
     ]

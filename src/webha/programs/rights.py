@@ -7,6 +7,8 @@ from dataclasses import dataclass, replace
 from pathlib import PurePosixPath
 
 _DEFAULT_ADDRESS_FAMILIES = ("AF_UNIX", "AF_INET", "AF_INET6")
+_NETLINK_FAMILIES = (*_DEFAULT_ADDRESS_FAMILIES, "AF_NETLINK")
+_ARP_FAMILIES = (*_NETLINK_FAMILIES, "AF_PACKET")
 _MYSQL_CONFIG_DIR = "/etc/mysql"
 # Paths with our keys and those of the daemons. They are hidden from a program unless it lists them in ``reads``.
 _SECRET_PATHS = (
@@ -69,7 +71,7 @@ _PROGRAM_RIGHTS = {
     ),
     "docroot-keeper": UnitRights(
         ("CAP_DAC_OVERRIDE", "CAP_KILL", "CAP_SYS_ADMIN", "CAP_SYS_PTRACE"),
-        (*_DEFAULT_ADDRESS_FAMILIES, "AF_NETLINK"),
+        _NETLINK_FAMILIES,
         calls=("@mount",),
         shared=True,
     ),
@@ -79,33 +81,25 @@ _PROGRAM_RIGHTS = {
     ),
     "guard": UnitRights(
         ("CAP_DAC_OVERRIDE", "CAP_NET_ADMIN", "CAP_NET_BIND_SERVICE", "CAP_NET_RAW"),
-        (*_DEFAULT_ADDRESS_FAMILIES, "AF_NETLINK", "AF_PACKET"),
+        _ARP_FAMILIES,
     ),
     "handover": UnitRights(("CAP_DAC_READ_SEARCH", "CAP_KILL"), ("AF_UNIX", "AF_NETLINK"), shared=True),
     "ready": UnitRights(("CAP_DAC_OVERRIDE", "CAP_SETGID", "CAP_SETUID")),
     # Reads certificates and the firewall's rules, and must see the host's own mounts.
-    "inspection": UnitRights(
-        ("CAP_DAC_OVERRIDE", "CAP_NET_ADMIN"), (*_DEFAULT_ADDRESS_FAMILIES, "AF_NETLINK"), shared=True
-    ),
+    "inspection": UnitRights(("CAP_DAC_OVERRIDE", "CAP_NET_ADMIN"), _NETLINK_FAMILIES, shared=True),
     # Finds out which process owns each socket, and loads nft rules.
-    "ssh-ports": UnitRights(
-        ("CAP_NET_ADMIN", "CAP_SYS_PTRACE"), (*_DEFAULT_ADDRESS_FAMILIES, "AF_NETLINK"), shared=True
-    ),
+    "ssh-ports": UnitRights(("CAP_NET_ADMIN", "CAP_SYS_PTRACE"), _NETLINK_FAMILIES, shared=True),
     # Uses ARP to find out who answers for the virtual IP.
-    "watch": UnitRights(("CAP_DAC_OVERRIDE", "CAP_NET_RAW"), (*_DEFAULT_ADDRESS_FAMILIES, "AF_NETLINK", "AF_PACKET")),
+    "watch": UnitRights(("CAP_DAC_OVERRIDE", "CAP_NET_RAW"), _ARP_FAMILIES),
 }
 # For webha-ready if it checks the public link, which it does with ip and arping
-PUBLIC_LINK_RIGHTS = UnitRights(
-    (*_PROGRAM_RIGHTS["ready"].capabilities, "CAP_NET_RAW"), (*_DEFAULT_ADDRESS_FAMILIES, "AF_NETLINK", "AF_PACKET")
-)
+PUBLIC_LINK_RIGHTS = UnitRights((*_PROGRAM_RIGHTS["ready"].capabilities, "CAP_NET_RAW"), _ARP_FAMILIES)
 # For webha-handover behind a load balancer, where it writes this node's score
 BALANCED_HANDOVER_RIGHTS = replace(_PROGRAM_RIGHTS["handover"], capabilities=("CAP_DAC_OVERRIDE", "CAP_KILL"))
 # Debian's Prometheus exporters, which do not run as root. The node exporter measures the host's mounts and queries the
 # clock's synchronisation.
 EXPORTER_RIGHTS = {
-    "node": UnitRights(
-        families=(*_DEFAULT_ADDRESS_FAMILIES, "AF_NETLINK"), calls=("adjtimex", "clock_adjtime"), shared=True
-    ),
+    "node": UnitRights(families=_NETLINK_FAMILIES, calls=("adjtimex", "clock_adjtime"), shared=True),
     "database": UnitRights(),
     "web": UnitRights(),
     "cluster": UnitRights(),
