@@ -35,17 +35,14 @@ FILES = {
 UNITS = {
     "database": ("mariadb.service", "webha-galera-keeper.service"),
     "cron": ("webha-cron.service",),
-    "cluster": tuple(
-        f"{name}.service"
-        for name in (
-            "corosync",
-            "pacemaker",
-            "glusterd",
-            "webha-guard",
-            "webha-ready",
-            "webha-aside",
-            "webha-docroot",
-        )
+    "cluster": (
+        "corosync.service",
+        "pacemaker.service",
+        "glusterd.service",
+        "webha-guard.service",
+        "webha-ready.service",
+        "webha-aside.service",
+        "webha-docroot.service",
     ),
 }
 KINDS = (*FILES, *UNITS)
@@ -81,16 +78,13 @@ def main(_: Values) -> None:
     _print_entries(entry for entry in heapq.merge(*history) if entry[0] >= request.since)
     print("null", flush=True)
     if request.follow:
-        sources = [
-            parse_lines(
-                _read_output("tail", "-F", "-s", "0.3", "-c", f"+{size + 1}", str(path)), path.name, patterns[path]
-            )
-            for path, size in sizes.items()
-        ]
+        sources = []
+        for path, size in sizes.items():
+            new_lines = _read_output("tail", "-F", "-s", "0.3", "-c", f"+{size + 1}", str(path))
+            sources.append(parse_lines(new_lines, path.name, patterns[path]))
         sources += [_read_journal(*units, f"--since=@{now:.6f}", "--follow", "--no-tail")] if units else []
-        threads = [threading.Thread(target=_print_entries, args=(source, True)) for source in sources]
-        for thread in threads:
-            thread.start()
+        for source in sources:
+            threading.Thread(target=_print_entries, args=(source, True)).start()
 
 
 def _select_site_names(name: str, site: str) -> list[str]:

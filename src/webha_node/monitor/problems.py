@@ -121,12 +121,8 @@ def _find_certificate_problems(facts: MonitorSnapshot, now: float) -> Iterator[P
             yield create_problem("acme", facts.acme.problem, help_command)
     if facts.seen.certificate_expires is not None and facts.seen.certificate_expires - now < threshold:
         days_left = (facts.seen.certificate_expires - now) / DAY_SECONDS
-        message = (
-            f"the site's certificate ends in {days_left:.0f} days"
-            if days_left > 0
-            else "the site's certificate has ended"
-        )
-        yield create_problem("certificate", message, help_command)
+        ending = f"ends in {days_left:.0f} days" if days_left > 0 else "has ended"
+        yield create_problem("certificate", f"the site's certificate {ending}", help_command)
 
 
 def _find_member_problems(facts: MonitorSnapshot) -> Iterator[Problem]:
@@ -151,10 +147,8 @@ def _find_cluster_problems(facts: MonitorSnapshot, now: float) -> Iterator[Probl
     for name in facts.silent:
         message = f"{name} is in the cluster, but does not report its state"
         yield create_problem("node-silent", message, f"ssh {name} systemctl restart webha-watch", name)
-    if (
-        sum(failover.code != "planned" and now - failover.at < HOUR_SECONDS for failover in facts.failovers)
-        >= FLAPPING_FAILOVER_COUNT
-    ):
+    unplanned = [failover for failover in facts.failovers if failover.code != "planned"]
+    if sum(now - failover.at < HOUR_SECONDS for failover in unplanned) >= FLAPPING_FAILOVER_COUNT:
         message = f"the virtual IP has moved {FLAPPING_FAILOVER_COUNT} times within an hour"
         yield create_problem("address-restless", message, TaskHint("status", html="status.html").line)
     if facts.answering is not None and len(facts.answering) > 1:

@@ -43,12 +43,8 @@ def find_problems(volume: str, brick: str, cluster: str) -> Iterator[Problem]:
     for name in names or [sites.FIRST_SITE]:
         if get_local_marker(sites.get_site_root(volume, name)).exists():
             command = TaskHint("clean", site=name, confirm=cluster).line
-            yield create_problem(
-                "site-closed",
-                f"the site {name} was closed by webha clean. Patch it first: the next clean opens it",
-                command,
-                name,
-            )
+            text = f"the site {name} was closed by webha clean. Patch it first: the next clean opens it"
+            yield create_problem("site-closed", text, command, name)
     if _is_volume_full(volume):
         text = "the volume is full, so uploads fail" + (f". Its sites: {describe_site_sizes(brick)}" if names else "")
         yield create_problem("volume-full", text, f"du -hd 4 -t 100M --exclude=.glusterfs {brick}")
@@ -101,8 +97,6 @@ def _count_queued_requests(name: str) -> int:
 
 def _list_sites_without_connections() -> list[str]:
     users = sql.run_query(_FULL_ACCOUNTS_QUERY, seconds=2).stdout.split()
-    return (
-        [site.name for site in (load_values(Site, "site"), *list_further_sites()) if site.user in users]
-        if users
-        else []
-    )
+    if not users:
+        return []
+    return [site.name for site in (load_values(Site, "site"), *list_further_sites()) if site.user in users]

@@ -92,6 +92,15 @@ def write_state_file(content: str) -> None:
     files.write_atomically(STATE_PATH, f"{content}\n")
 
 
+def write_or_log(path: Path, text: str) -> None:
+    """Write a file atomically. A failure is only logged, because the monitor must keep running on a full disk."""
+    try:
+        path.parent.mkdir(parents=True, exist_ok=True)
+        files.write_atomically(path, text)
+    except OSError as error:
+        print(f"cannot write {path}: {error}", flush=True)
+
+
 def read_previous_problems() -> dict[tuple[str, str], Problem]:
     """Return the problems in the state file by key, or an empty dict if the file cannot be read.
 

@@ -287,16 +287,12 @@ class AlertSelector:
     ) -> tuple[str, ...]:
         """Return the topics that are due for an alert, once the first has waited for related ones."""
         major_topics = {SITE_TOPIC, *view.nodes}
-        outage_open = bool(open_topics & major_topics)
-        outage_topics = {issue.matter for issue in issues if issue.matter in major_topics} | (
-            open_topics & major_topics
-        )
+        open_outages = open_topics & major_topics
+        outage_topics = {issue.matter for issue in issues if issue.matter in major_topics} | open_outages
         due_times: dict[str, float] = {}
         for issue in issues:
-            code, belongs_to_node = (
-                issue.problem.code,
-                issue.matter not in major_topics and issue.problem.code not in (*CLUSTER_WIDE_CODES, _LASTING_CODE),
-            )
+            code = issue.problem.code
+            belongs_to_node = issue.matter not in major_topics and code not in (*CLUSTER_WIDE_CODES, _LASTING_CODE)
             if (
                 issue.matter in open_topics
                 or (belongs_to_node and issue.node in outage_topics)
@@ -306,7 +302,7 @@ class AlertSelector:
             since = max(self._first_seen[issue.problem], self._last_silenced)
             if code not in SITE_DELAY_SECONDS:
                 since = max(since, self._last_degraded if code == "gluster-heal" else self._last_site_outage)
-            due_at = since + ALERT_DELAY_SECONDS.get(code, DEFAULT_DELAY_SECONDS)[outage_open]
+            due_at = since + ALERT_DELAY_SECONDS.get(code, DEFAULT_DELAY_SECONDS)[bool(open_outages)]
             due_times[issue.matter] = min(due_times.get(issue.matter, float("inf")), due_at)
         if not due_times or min(due_times.values()) + GROUP_WAIT_SECONDS > now:
             return ()

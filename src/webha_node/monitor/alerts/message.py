@@ -95,13 +95,11 @@ def compose_message(
     opened_lines = [_describe_opened_topic(topic, update.troubles) for topic in _sort_site_first(update.begin)]
     resolved_lines = [_describe_resolved_topic(topic, view, previous_texts) for topic in _sort_site_first(update.end)]
     impact = describe_site_impact(view, update.troubles)
+    new_issues = [issue for issue in update.troubles if issue.matter in update.begin]
     ongoing = [issue for issue in update.troubles if issue.matter not in update.begin]
     headlines = opened_lines + resolved_lines
     lines = [*(headlines if len(headlines) > 1 else []), "", impact]  # a single headline appears only in the subject
-    for title, issues in (
-        ("", [issue for issue in update.troubles if issue.matter in update.begin]),
-        ("Still so:", ongoing),
-    ):
+    for title, issues in (("", new_issues), ("Still so:", ongoing)):
         if issues:
             lines += ["", title] if title else [""]
             lines += [line for issue in issues for line in _format_issue_lines(issue)]
@@ -157,11 +155,9 @@ def _format_local_time(timestamp: float) -> str:
 
 
 def _format_delay_notice(message: Message, now: float) -> str:
-    return (
-        f"This message is of {_format_local_time(message.at)}: it could not be sent before.\n\n"
-        if now - message.at > DELAY_NOTICE_SECONDS
-        else ""
-    )
+    if now - message.at <= DELAY_NOTICE_SECONDS:
+        return ""
+    return f"This message is of {_format_local_time(message.at)}: it could not be sent before.\n\n"
 
 
 def build_webhook_payload(message: Message, now: float) -> dict[str, Any]:

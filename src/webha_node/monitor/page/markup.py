@@ -50,10 +50,8 @@ def _get_overall_state(page: StatusPage) -> str:
 
 def _render_timestamp(timestamp: float) -> str:
     local_time = time.localtime(timestamp)
-    return (
-        "<time "
-        f'datetime="{time.strftime("%Y-%m-%dT%H:%M:%S%z", local_time)}">{time.strftime("%Y-%m-%d %H:%M:%S %Z", local_time)}</time>'  # noqa: E501
-    )
+    iso_time = time.strftime("%Y-%m-%dT%H:%M:%S%z", local_time)
+    return f'<time datetime="{iso_time}">{time.strftime("%Y-%m-%d %H:%M:%S %Z", local_time)}</time>'
 
 
 def _render_english_text(text: str) -> str:
@@ -86,17 +84,12 @@ class _PageRenderer:
         if not page.failovers:
             yield f"<p>{strings['no failovers']}</p>"
         yield f"<h2>{strings['saved']}</h2>"
-        yield from self._render_definition_list(
-            (
-                strings[name],
-                _render_timestamp(timestamp) if timestamp is not None else strings["never" if enabled else "off"],
-            )
-            for name, timestamp, enabled in (
-                ("point", page.point, page.backups),
-                ("drill", page.drill, page.backups),
-                ("certificate", page.certificate, page.encrypted),
-            )
-        )
+        dates = {
+            strings["point"]: self._render_date(page.point, is_enabled=page.backups),
+            strings["drill"]: self._render_date(page.drill, is_enabled=page.backups),
+            strings["certificate"]: self._render_date(page.certificate, is_enabled=page.encrypted),
+        }
+        yield from self._render_definition_list(dates.items())
         yield f"<h2>{strings['work']}</h2>"
         if page.work:
             yield from self._render_definition_list(
@@ -139,6 +132,11 @@ class _PageRenderer:
                 f'<a href="?#{self.language}">{strings["no"]}</a></p>'
             )
 
+    def _render_date(self, timestamp: float | None, *, is_enabled: bool) -> str:
+        if timestamp is None:
+            return self.strings["never" if is_enabled else "off"]
+        return _render_timestamp(timestamp)
+
     def _render_list(self, items: Iterable[str]) -> Iterator[str]:
         item_list = list(items)
         if item_list:
@@ -157,11 +155,9 @@ class _PageRenderer:
             "" if len(layers) == len(self.page.layers) else ", ".join(self._get_layer_title(layer) for layer in layers)
         )
         title = strings.get(f"code {problem.code}", layer_names)
-        since = (
-            f' <span class="soft">({strings["since"]} {_render_timestamp(problem.since)})</span>'
-            if problem.since
-            else ""
-        )
+        since = ""
+        if problem.since:
+            since = f' <span class="soft">({strings["since"]} {_render_timestamp(problem.since)})</span>'
         help_html = f'<code lang="en">{escape(problem.help)}</code>' if problem.help else ""
         return (
             f'<li class="{state}"><h3><span class="{state}">{_STATE_SYMBOLS[state]} {strings[state]}:</span> '

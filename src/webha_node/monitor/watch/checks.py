@@ -72,11 +72,8 @@ class PeriodicCheck(Generic[T]):
 
     def get_latest_result(self) -> T | None:
         """Return the latest result of the check, or None if it is too old."""
-        return (
-            self._result
-            if time.monotonic() - self._finished_at <= STALE_AFTER_INTERVALS * self.interval + STALE_SLACK_SECONDS
-            else None
-        )
+        max_age = STALE_AFTER_INTERVALS * self.interval + STALE_SLACK_SECONDS
+        return self._result if time.monotonic() - self._finished_at <= max_age else None
 
 
 def is_gluster_mounted(root: str, mounts: str) -> bool:

@@ -11,8 +11,7 @@ from pathlib import Path
 
 from webha_node.monitor.alerts.events import NODE_DELAY_SECONDS, NODE_DOWN_CODES, NodeReport
 from webha_node.monitor.alerts.silence import RunningCommand
-from webha_node.monitor.state import Failover, Problem
-from webha_node.system import files
+from webha_node.monitor.state import Failover, Problem, write_or_log
 
 HISTORY_PATH = Path("/var/lib/webha/failovers")
 MAX_FAILOVERS = 5
@@ -51,14 +50,10 @@ def find_failover_cause(
         has_handed_over = former in reports and not reports[former].holds
         return ("planned", f"{command.name} was running") if has_handed_over else ("", "")
     reported_problems = reports[former].problems if former in reports else ()
-    return next(
-        (
-            (problem.code, problem.text)
-            for problem in (*absence_problems, *reported_problems)
-            if problem.code in NODE_DELAY_SECONDS
-        ),
-        ("", ""),
-    )
+    for problem in (*absence_problems, *reported_problems):
+        if problem.code in NODE_DELAY_SECONDS:
+            return problem.code, problem.text
+    return "", ""
 
 
 def parse_failovers(text: str) -> tuple[Failover, ...]:
@@ -115,12 +110,5 @@ class FailoverHistory:
         )
         if history != self.entries:
             self.entries = history
-            self._save_history()
+            write_or_log(HISTORY_PATH, json.dumps([asdict(failover) for failover in history], indent=1))
         return history
-
-    def _save_history(self) -> None:
-        try:
-            HISTORY_PATH.parent.mkdir(parents=True, exist_ok=True)
-            files.write_atomically(HISTORY_PATH, json.dumps([asdict(failover) for failover in self.entries], indent=1))
-        except OSError as error:  # The disk is full, which is reported elsewhere.
-            print(f"cannot write {HISTORY_PATH}: {error}", flush=True)

@@ -28,7 +28,7 @@ from webha_node.monitor.watch import checks
 from webha_node.monitor.watch.checks import PeriodicCheck
 from webha_node.monitor.watch.failovers import FailoverHistory
 from webha_node.monitor.watch.queue_timeouts import QueueTimeoutWatcher
-from webha_node.system import files, maintenance, readiness, vip
+from webha_node.system import maintenance, readiness, vip
 from webha_node.system.corosync_log import DepartureTracker
 from webha_node.system.readiness import ReadinessReport
 from webha_node.system.votequorum import Votequorum
@@ -104,11 +104,9 @@ class NodeMonitor:
     def collect_snapshot(self, now: float) -> MonitorSnapshot:
         """Combine the latest results of all checks into a snapshot; ``now`` is the Unix time."""
         values, readiness_report = self.values, readiness.read_report()
-        members, bricks, backup_record = (
-            self.members.get_latest_result(),
-            self.bricks.get_latest_result(),
-            self.restore_points.get_latest_result(),
-        )
+        members = self.members.get_latest_result()
+        bricks = self.bricks.get_latest_result()
+        backup_record = self.restore_points.get_latest_result()
         galera_status = readiness_report.galera if readiness_report is not None else {}
         size = galera_status.get("wsrep_cluster_size", "")
         overloaded_sites = checks.list_overloaded_sites(now)
@@ -177,9 +175,9 @@ class NodeMonitor:
         """
         peer_reports = self.notifier.collect_reports(members)
         self._silent_members = tuple(node for node in members if node != self.values.name and node not in peer_reports)
-        active_readiness = [report.ready for report in peer_reports.values() if report.holds] + [
-            can_serve_site(readiness_report)
-        ] * bool(measurements.holds_vip)
+        active_readiness = [report.ready for report in peer_reports.values() if report.holds]
+        if measurements.holds_vip:
+            active_readiness.append(can_serve_site(readiness_report))
         if any(active_readiness):
             return True
         return None if None in active_readiness or len(peer_reports) + 1 < len(members) else False
@@ -226,10 +224,7 @@ class NodeMonitor:
             page = live.build_live_page(
                 view, facts, planned, failovers, cluster=values.cluster, encrypted=bool(values.https), now=now
             )
-            try:
-                files.write_atomically(live.STATUS_PAGE_PATH, render_status_page(page))
-            except OSError as error:
-                print(f"cannot write {live.STATUS_PAGE_PATH}: {error}", flush=True)
+            state.write_or_log(live.STATUS_PAGE_PATH, render_status_page(page))
 
 
 def notify_watchdog() -> None:
