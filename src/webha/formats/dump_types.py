@@ -76,11 +76,8 @@ def find_sql_start(head: bytes) -> tuple[int, str]:
 
     The message is empty if SQL was found. Otherwise it has the form "is …: do …", to follow the file's name.
     """
-    if head.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
-        return 0, (
-            "is in UTF-16, as Windows PowerShell's > writes, which may also have garbled its letters: dump again with "
-            "--result-file=site.sql, or convert it with iconv -f UTF-16 -t UTF-8 OLD > NEW"
-        )
+    if problem := _describe_encoding_problem(head):
+        return 0, problem
     start = len(head) - len(head.removeprefix(codecs.BOM_UTF8))
     text = head[start:].lstrip()
     if not text:
@@ -99,6 +96,21 @@ def find_sql_start(head: bytes) -> tuple[int, str]:
         f"is not an SQL dump of MariaDB or MySQL (it begins with {description}): unpack or decrypt it, or make one, "
         f"{DUMP_COMMAND}"
     )
+
+
+def _describe_encoding_problem(head: bytes) -> str:
+    if head.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
+        return (
+            "is in UTF-16, as Windows PowerShell's > writes, which may also have garbled its letters: dump again with "
+            "--result-file=site.sql, or convert it with iconv -f UTF-16 -t UTF-8 OLD > NEW"
+        )
+    text = head.strip()
+    if b"\r" in text and b"\n" not in text and b"\0" not in text:
+        return (
+            "has lines that end only in CR, so MariaDB would read it as one line: unpack it if it is compressed, and "
+            r"convert it with LC_ALL=C tr '\r' '\n' < OLD > NEW"
+        )
+    return ""
 
 
 def _count_unknown_lines(text: bytes) -> int:

@@ -147,6 +147,13 @@ def test_compact_sql_dump_that_ends_within_a_statement_is_refused(tmp_path):
     assert "ends within a statement" in get_refusal(tmp_path, ACCEPTED_DUMPS["--compact"].encode()[:-6])
 
 
+@pytest.mark.parametrize("form", ["mysqldump 5.7", "mariadb-dump 11", "--compact", "phpMyAdmin", "a warning first"])
+def test_dump_whose_lines_end_only_in_cr_is_refused_with_the_command_that_converts_it(tmp_path, form):
+    refusal = get_refusal(tmp_path, ACCEPTED_DUMPS[form].replace("\n", "\r").encode())
+    assert "lines that end only in CR" in refusal
+    assert r"tr '\r' '\n' < OLD > NEW" in refusal
+
+
 REFUSED_FILES = {
     "is from PostgreSQL": b"PGDMP\x01\x0e\0",
     "is from PostgreSQL, not": b"--\n-- PostgreSQL database dump\n--\n\nSET statement_timeout = 0;\n",
