@@ -1,17 +1,14 @@
 """wp-cli for a site that has none of its own. It is fetched on the control machine, and sent to a node on first use."""
 
-import shutil
-from http.client import HTTPException
 from pathlib import Path
 from shlex import quote
 
 from webha.formats.errors import ReleaseError
-from webha.ground.atomic_file import write_atomically
 from webha.ground.cache_dir import CACHE_DIR
 from webha.site.source.archive import compute_file_checksum
+from webha.site.source.download import download_once
 from webha_node.site.layout import CURRENT_LINK
 from webha_node.site.tools import WP_CLI_BUNDLE, WP_CLI_DIR
-from webha_node.system.https import open_download
 
 
 def get_node_path(checksum: str) -> str:
@@ -40,18 +37,8 @@ def fetch_phar(source: str, checksum: str) -> Path:
     if not source.startswith(("https://", "http://")):
         return _verify(Path(source).expanduser(), source, checksum)
     path = CACHE_DIR / f"wp-cli-{Path(get_node_path(checksum)).name}"
-    if not path.exists():
-        try:
-            with write_atomically(path) as temporary_path:
-                with open_download(source, timeout=20) as response, temporary_path.open("wb") as file:
-                    shutil.copyfileobj(response, file)
-                _verify(temporary_path, source, checksum)
-        except (OSError, HTTPException) as error:
-            raise ReleaseError(
-                f"wp-cli cannot be downloaded from {source} ({getattr(error, 'reason', error)}). Download it "
-                'elsewhere, copy it here, and put wp_cli_phar = "FILE" into group_data/all.py'
-            ) from error
-    return path
+    advice = 'download wp-cli elsewhere, copy it here, and put wp_cli_phar = "FILE" into group_data/all.py'
+    return download_once(source, path, lambda file: _verify(file, source, checksum), advice, timeout=20)
 
 
 def _verify(path: Path, source: str, checksum: str) -> Path:

@@ -4,8 +4,9 @@ A release is downloaded to the control machine once, and is cached only if it pa
 """
 
 import shutil
+from collections.abc import Callable
 from datetime import UTC, datetime
-from functools import cache
+from functools import cache, partial
 from http.client import HTTPException
 from pathlib import Path
 
@@ -121,15 +122,18 @@ def download_release(release: Release) -> Path:
     if not release.is_url:
         return Path(release.archive).expanduser()
     path = CACHE_DIR / f"{(release.checksum or '').split(':')[-1][:16]}-{Path(release.archive).name}"
+    verify = partial(verify_archive, checksum=release.checksum, app=release.app)
+    return download_once(release.archive, path, verify, "download it and set drupal_archive to the file", timeout=60)
+
+
+def download_once(url: str, path: Path, verify: Callable[[Path], object], advice: str, *, timeout: float) -> Path:
+    """Download ``url`` as ``path`` unless that exists, and keep it only if ``verify`` passes. Raises ReleaseError."""
     if not path.exists():
         try:
             with write_atomically(path) as temporary_path:
-                with open_download(release.archive, timeout=60) as response, temporary_path.open("wb") as file:
+                with open_download(url, timeout=timeout) as response, temporary_path.open("wb") as file:
                     shutil.copyfileobj(response, file)
-                verify_archive(temporary_path, release.checksum, release.app)
-        except OSError as error:
-            raise ReleaseError(
-                f"{release.archive} cannot be fetched ({getattr(error, 'reason', error)}): "
-                "download it and set drupal_archive to the file"
-            ) from error
+                verify(temporary_path)
+        except (OSError, HTTPException) as error:
+            raise ReleaseError(f"{url} cannot be fetched ({getattr(error, 'reason', error)}): {advice}") from error
     return path
