@@ -138,7 +138,7 @@ def generate_ca(cluster: str, now: datetime) -> str:
         .add_extension(_make_key_usage(is_ca=True), critical=True)
         .sign(key, hashes.SHA256())
     )
-    return _encode_key_and_certificate(key, signed)
+    return encode_private_key(key) + encode_certificates([signed])
 
 
 def issue_certificate(ca_pair: str, names: Iterable[str], now: datetime, *, client: bool = False) -> str:
@@ -170,7 +170,7 @@ def issue_certificate(ca_pair: str, names: Iterable[str], now: datetime, *, clie
         .add_extension(x509.AuthorityKeyIdentifier.from_issuer_public_key(ca_key.public_key()), critical=False)
         .sign(ca_key, hashes.SHA256())
     )
-    return _encode_key_and_certificate(key, signed)
+    return encode_private_key(key) + encode_certificates([signed])
 
 
 def describe_renewal_reason(
@@ -189,9 +189,8 @@ def describe_renewal_reason(
     parsed = parse_pem_certificates(pair)[0]
     if parsed.names != {name.lower() for name in names}:
         return "it is for other names"
-    if set(certificate.extensions.get_extension_for_class(x509.ExtendedKeyUsage).value) != set(
-        _list_extended_key_usages(client=client)
-    ):
+    usages = certificate.extensions.get_extension_for_class(x509.ExtendedKeyUsage).value
+    if set(usages) != set(_list_extended_key_usages(client=client)):
         return "it is for another purpose"
     seconds_left = parsed.ends - now.timestamp()
     if seconds_left > 0 and not is_ending_before_ca(pair, ca_pair):
@@ -208,7 +207,7 @@ def extract_ca_certificate(ca_pair: str) -> str:
 
     Raise ValueError if the key is not an elliptic curve key or does not match the certificate.
     """
-    return _load_key_and_certificate(ca_pair)[1].public_bytes(Encoding.PEM).decode()
+    return split_key_and_certificate(ca_pair)[1]
 
 
 def make_common_name(host: str) -> str:
@@ -219,7 +218,7 @@ def make_common_name(host: str) -> str:
 def split_key_and_certificate(pair: str) -> tuple[str, str]:
     """Split ``pair`` into two PEM texts: the private key and the certificate."""
     key, certificate = _load_key_and_certificate(pair)
-    return encode_private_key(key), certificate.public_bytes(Encoding.PEM).decode()
+    return encode_private_key(key), encode_certificates([certificate])
 
 
 def _list_extended_key_usages(*, client: bool) -> list[x509.ObjectIdentifier]:
@@ -256,10 +255,7 @@ def _make_x509_name(text: str) -> x509.Name:
 
 
 def _make_alternative_name(text: str) -> x509.GeneralName:
-    try:
-        return x509.IPAddress(ip_address(text))
-    except ValueError:
-        return x509.DNSName(text.lower())
+    return x509.IPAddress(ip_address(text)) if _is_ip_address(text) else x509.DNSName(text.lower())
 
 
 def _make_key_usage(*, is_ca: bool) -> x509.KeyUsage:
@@ -270,8 +266,8 @@ def _make_key_usage(*, is_ca: bool) -> x509.KeyUsage:
     )  # fmt: skip
 
 
-def _encode_key_and_certificate(key: ec.EllipticCurvePrivateKey, certificate: x509.Certificate) -> str:
-    return encode_private_key(key) + certificate.public_bytes(Encoding.PEM).decode()
+def encode_certificates(chain: Iterable[x509.Certificate]) -> str:
+    return "".join(certificate.public_bytes(Encoding.PEM).decode() for certificate in chain)
 
 
 def encode_private_key(key: PrivateKeyTypes) -> str:

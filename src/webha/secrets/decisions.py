@@ -9,7 +9,7 @@ from typing import Any
 from cryptography import x509
 from cryptography.exceptions import UnsupportedAlgorithm
 from cryptography.hazmat.primitives.asymmetric import ec, rsa
-from cryptography.hazmat.primitives.serialization import Encoding, load_pem_private_key
+from cryptography.hazmat.primitives.serialization import load_pem_private_key
 
 from webha.ground.problem import (
     Problem,
@@ -19,6 +19,7 @@ from webha.ground.problem import (
 from webha.secrets.certificates import (
     RENEW_BEFORE_DAYS,
     Certificate,
+    encode_certificates,
     encode_private_key,
     encode_public_key,
     is_signed_by,
@@ -49,7 +50,7 @@ def find_certificate_problems(chain: str, key: str, name: str, now: float) -> li
                 f"the certificate {certificate.subject!r} is not valid before {_format_date(certificate.begins)}"
             )
         if certificate.ends <= now:
-            problems.append(f"the certificate {certificate.subject!r} expired on {_format_date(certificate.ends)}")
+            problems.append(_describe_end(certificate, now))
     if not parsed[0].is_valid_for_host(name):
         listed = ", ".join(sorted(parsed[0].names)) or "no host name at all"
         problems.append(f"the certificate is for {listed}, but server_name is {name}")
@@ -71,11 +72,8 @@ def _find_key_problems(key: str, chain: Sequence[Certificate]) -> list[str]:
     problems = []
     public_key = encode_public_key(private_key.public_key())
     if public_key != chain[0].key:
-        order_hint = ""
-        for certificate in chain:
-            if certificate.key == public_key:
-                order_hint = f", but matches {certificate.subject!r}: put the site's certificate first"
-                break
+        subjects = [certificate.subject for certificate in chain if certificate.key == public_key]
+        order_hint = f", but matches {subjects[0]!r}: put the site's certificate first" if subjects else ""
         problems.append(f"the private key does not match the first certificate in the chain{order_hint}")
     if isinstance(private_key, rsa.RSAPrivateKey) and private_key.key_size < MIN_RSA_BITS:
         problems.append(f"the private key has {private_key.key_size} bits: OpenSSL needs {MIN_RSA_BITS} or more")
@@ -93,8 +91,7 @@ def build_pem_bundle(chain: str, key: str) -> str:
     """
     private_key = load_pem_private_key(key.encode(), None)
     certificates = dict.fromkeys(x509.load_pem_x509_certificates(chain.encode()))
-    pem_blocks = [certificate.public_bytes(Encoding.PEM).decode() for certificate in certificates]
-    return encode_private_key(private_key) + "".join(pem_blocks)
+    return encode_private_key(private_key) + encode_certificates(certificates)
 
 
 def _find_chain_order_problems(chain: list[x509.Certificate]) -> list[str]:
@@ -180,10 +177,7 @@ def get_trusted_cas(nodes: Mapping[str, Any]) -> dict[str, Sequence[Certificate]
 
     ``nodes`` maps each node name to its Galera or Gluster state.
     """
-    cas_by_node = {}
-    for name, state in nodes.items():
-        cas_by_node[name] = None if state is None else state.authorities
-    return cas_by_node
+    return {name: None if state is None else state.authorities for name, state in nodes.items()}
 
 
 def find_foreign_ca_problems(chains_by_node: Mapping[str, Sequence[Certificate] | None], local_cas: str) -> list[str]:

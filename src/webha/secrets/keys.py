@@ -53,13 +53,8 @@ def get_or_issue_node_certificate(node: Node, cluster: str, extend: bool = False
     pair = _get_or_issue_certificate(cluster, names, folder, get_node_file(node.name), client=True, extend=extend)
     key, certificate = certificates.split_key_and_certificate(pair)
     trusted_cas = read_trusted_cas(folder)
-    return NodeCertificate(
-        pair,
-        key,
-        certificate,
-        trusted_cas,
-        trusted_cas if folder == SECRETS_DIR else trusted_cas + read_trusted_cas(SECRETS_DIR),
-    )
+    accepted_cas = trusted_cas if folder == SECRETS_DIR else trusted_cas + read_trusted_cas(SECRETS_DIR)
+    return NodeCertificate(pair, key, certificate, trusted_cas, accepted_cas)
 
 
 def get_node_file(node: str) -> str:
@@ -107,9 +102,8 @@ def read_trusted_cas(directory: Path) -> str:
     """Return the certificates of the CAs that the nodes trust as PEM, with the signing CA first."""
     ca_certificates = [read_current_ca(directory)]
     if (directory / NEXT_CA_FILE).exists():
-        ca_certificates.append(
-            certificates.extract_ca_certificate((directory / NEXT_CA_FILE).read_text(encoding="utf-8"))
-        )
+        next_pair = (directory / NEXT_CA_FILE).read_text(encoding="utf-8")
+        ca_certificates.append(certificates.extract_ca_certificate(next_pair))
     if (directory / FORMER_CA_FILE).exists():
         ca_certificates.append((directory / FORMER_CA_FILE).read_text(encoding="utf-8"))
     return "".join(list_pem_blocks("".join(ca_certificates)))
@@ -179,10 +173,8 @@ def _get_or_issue_certificate(
             f"{directory / CA_FILE} cannot sign ({error}): it must hold the cluster's CA, an elliptic curve key "
             "and its certificate as PEM. Restore the original file, or delete it to generate a new CA"
         ) from error
-    if (
-        not (directory / CA_CERTIFICATE_FILE).exists()
-        or (directory / CA_CERTIFICATE_FILE).read_text(encoding="utf-8") != ca_certificate
-    ):
+    ca_path = directory / CA_CERTIFICATE_FILE
+    if not ca_path.exists() or ca_path.read_text(encoding="utf-8") != ca_certificate:
         credentials.write_secret_file(CA_CERTIFICATE_FILE, ca_certificate, directory)
     return build_pem_bundle(pair, pair)
 

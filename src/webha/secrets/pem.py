@@ -2,16 +2,15 @@
 
 import codecs
 import re
-from collections.abc import Iterable
 from contextlib import suppress
 from pathlib import Path
 from shlex import quote
 
 from cryptography import x509
 from cryptography.exceptions import UnsupportedAlgorithm
-from cryptography.hazmat.primitives.serialization import Encoding, load_pem_private_key, pkcs7
+from cryptography.hazmat.primitives.serialization import load_pem_private_key, pkcs7
 
-from webha.secrets.certificates import is_signed_by
+from webha.secrets.certificates import encode_certificates, is_signed_by
 
 _PRIVATE_KEY_BLOCK = re.compile(rb"-----BEGIN ((?:[A-Z]+ )?PRIVATE KEY)-----[ -~\n]*?-----END \1-----\n")
 _PARSE_ERRORS = (ValueError, TypeError, UnsupportedAlgorithm)
@@ -29,7 +28,7 @@ def read_certificate_file(path: str) -> str:
     content = _read_file(path, "https_certificate")
     for load in _CERTIFICATE_LOADERS:
         with suppress(*_PARSE_ERRORS):
-            return _encode_certificates(load(content))
+            return encode_certificates(load(content))
     raise ValueError(
         f"{path} has no certificate in PEM, DER or PKCS#7 format: set https_certificate to the file that the CA "
         f"issued, not to the key or the request. Convert a .pfx file with openssl pkcs12 -in {_quote(path)} -nokeys "
@@ -59,19 +58,13 @@ def sort_certificate_chain(chain: str, key_pem: str) -> str:
     except _PARSE_ERRORS:
         return chain
     ordered = [certificate for certificate in unsorted if certificate.public_key() == public_key][:1]
-    while ordered and (
-        signer := next(
-            (
-                certificate
-                for certificate in unsorted
-                if certificate not in ordered and is_signed_by(ordered[-1], certificate)
-            ),
-            None,
-        )
-    ):
-        ordered.append(signer)
+    while ordered:
+        signers = [signer for signer in unsorted if signer not in ordered and is_signed_by(ordered[-1], signer)]
+        if not signers:
+            break
+        ordered.append(signers[0])
     is_issuer_missing = len(ordered) == 1 and len(unsorted) > 1  # none of the others signed it; validation reports that
-    return chain if not ordered or is_issuer_missing else _encode_certificates(ordered)
+    return chain if not ordered or is_issuer_missing else encode_certificates(ordered)
 
 
 def _read_file(path: str, setting: str) -> bytes:
@@ -87,7 +80,3 @@ def _read_file(path: str, setting: str) -> bytes:
 
 def _quote(path: str) -> str:
     return quote(str(Path(path).expanduser()))
-
-
-def _encode_certificates(chain: Iterable[x509.Certificate]) -> str:
-    return "".join(certificate.public_bytes(Encoding.PEM).decode() for certificate in chain)

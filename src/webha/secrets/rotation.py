@@ -205,9 +205,8 @@ def move_stage_files(stage: Path, base: Path) -> None:
 
 def _is_ca_switch_incomplete(base: Path) -> bool:
     """Return True if a run stopped after saving the former CA but before installing the next one."""
-    return keys.is_ca_key_missing(base) or (base / keys.FORMER_CA_FILE).read_text(
-        encoding="utf-8"
-    ) == keys.read_current_ca(base)
+    former_ca = (base / keys.FORMER_CA_FILE).read_text(encoding="utf-8")
+    return keys.is_ca_key_missing(base) or former_ca == keys.read_current_ca(base)
 
 
 def _delete_issued_certificates(stage: Path) -> None:
