@@ -65,14 +65,15 @@ def test_salt_is_read_from_wp_config_after_any_opening_tag(tag: str) -> None:
     assert parse_config(f"{tag}\r\ndefine('AUTH_KEY', 'a');").salts == {"AUTH_KEY": "a"}
 
 
-def test_name_in_a_zip_archive_is_taken_from_its_unicode_path_field(tmp_path: Path) -> None:
-    stored, name = "фото.jpg".encode("cp866"), "фото.jpg".encode()
+@pytest.mark.parametrize(("text", "code_page"), [("фото.jpg", "cp866"), ("peña.jpg", "cp850")])
+def test_name_in_a_zip_archive_is_taken_from_its_unicode_path_field(tmp_path: Path, text: str, code_page: str) -> None:
+    stored, name = text.encode(code_page), text.encode()
     info = zipfile.ZipInfo("XXXX.jpg")
     info.extra = struct.pack("<HHBI", 0x7075, 5 + len(name), 1, zlib.crc32(stored)) + name
     with zipfile.ZipFile(path := tmp_path / "files.zip", "w") as archive:
         archive.writestr(info, "a photo")
     path.write_bytes(path.read_bytes().replace(b"XXXX.jpg", stored))
-    assert [(member.name, read().read()) for member, read in iter_members(path)] == [("фото.jpg", b"a photo")]
+    assert [(member.name, read().read()) for member, read in iter_members(path)] == [(text, b"a photo")]
 
 
 def test_check_does_not_take_an_archive_of_wp_content_for_a_plain_php_site(tmp_path: Path) -> None:

@@ -20,7 +20,7 @@ from shlex import quote
 from typing import IO, Any
 
 from webha.formats import folder_list
-from webha.formats.compression import ZIP_MAGIC, ZSTD_MAGIC, open_decompressed
+from webha.formats.compression import ZIP_MAGIC, open_decompressed
 from webha.formats.errors import ReleaseError
 from webha.formats.member import ArchiveMember, MemberKind
 from webha.formats.unsupported_sites import PLUGIN_FORMATS
@@ -39,26 +39,15 @@ ARCHIVE_READ_ERRORS = (
 )
 LFS_POINTER = b"version https://git-lfs"
 _HEAD_BYTES = 1024  # enough to identify the file type
-# Signatures of the formats that the nodes' Python cannot read as tar: zip, and zstd before 3.14.
-MAGIC_UNSUPPORTED_ON_NODES = (ZIP_MAGIC, ZSTD_MAGIC)
 _ZIP_UTF8_FLAG = 0x800  # marks a file name as UTF-8: APPNOTE.TXT, 4.4.4, bit 11
 _ZIP_METHOD_NAMES = {9: "Deflate64", 93: "Zstandard", 95: "XZ", 98: "PPMd"}  # APPNOTE.TXT, 4.4.5
 # Files that users supply instead of a supported archive: signature, description and remedy.
-_OTHER_FILE_TYPES = {
-    b"7z\xbc\xaf\x27\x1c": ("a 7z archive", "unpack it (7z x FILE) and pack the folder with tar -czf"),
-    b"Rar!": ("a RAR archive", "unpack it (unrar x FILE) and pack the folder with tar -czf"),
-    b"PK\x05\x06": ("an empty zip archive", "pack it again"),
-    b"PK\x07\x08": ("one part of a split zip archive", "join the parts (zip -s 0 FILE.zip --out whole.zip)"),
-    b"\x1f\x9d": ("compressed with compress", "unpack it (uncompress FILE.Z) and use the tar archive in it"),
-    b"LZIP": ("compressed with lzip", "unpack it (lzip -d FILE) and use the tar archive in it"),
-    b"!<arch>": ("a Debian package", "name a tar archive of the site"),
-    LFS_POINTER: ("a Git LFS pointer, not the file", "fetch the file itself with git lfs pull"),
-    b"-- ": ("a database dump", f"import it with {TaskHint('import_site', database='FILE')}"),
-    b"/*": ("a database dump", f"import it with {TaskHint('import_site', database='FILE')}"),
-    b"<?php": ("a PHP file", "pack the whole folder with tar -czf"),
-    b"<": ("a web page (an error or a login page)", "download the archive itself again"),
-    b"{": ("a JSON response (an error from the server)", "download the archive itself again"),
-}
+_OTHER_FILE_TYPES = (
+    *PLUGIN_FORMATS,
+    (LFS_POINTER, "a Git LFS pointer, not the file", "fetch the file itself with git lfs pull"),
+    (rb"-- |/\*", "a database dump", f"import it with {TaskHint('import_site', database='FILE')}"),
+    (rb"<(?!\?php)|\{", "a web page or a JSON response (an error or a login)", "download the archive itself again"),
+)
 
 
 ContentOpener = Callable[[], Any]  # opens a member's content, which must be read before the next member
@@ -102,18 +91,14 @@ def iter_members(path: Path) -> Iterator[tuple[ArchiveMember, ContentOpener]]:
             raise ReleaseError(f"{error.filename} cannot be read: {error.strerror}") from error
         return
     with translate_archive_errors(path):
-        if not read_magic_bytes(path):
-            raise ReleaseError(f"{path} is empty: download or pack it again")
-        if read_magic_bytes(path) == folder_list.MAGIC:
+        magic = read_magic_bytes(path)
+        if magic == folder_list.MAGIC:
             yield from folder_list.iter_folder_members(path)
-            return
-        if read_magic_bytes(path) == ZIP_MAGIC:
+        elif magic == ZIP_MAGIC:
             yield from _iter_zip_members(path)
-            return
-        with open_decompressed(path) as file:
-            has_members = yield from _iter_tar_or_reject(path, file)
-        if not has_members:
-            raise ReleaseError(f"{path} is empty: download or pack it again")
+        else:
+            with open_decompressed(path) as file:
+                yield from _iter_tar_or_reject(path, file)
 
 
 def open_member(directory: Path, member: ArchiveMember) -> BufferedReader:
@@ -144,32 +129,31 @@ def read_magic_bytes(path: Path) -> bytes:
         return file.read(len(ZIP_MAGIC))
 
 
-def _iter_tar_or_reject(path: Path, file: BufferedReader) -> Generator[tuple[ArchiveMember, ContentOpener], None, bool]:
-    """Yield the members of a tar archive, and return whether there were any.
-
-    Raises ReleaseError if the file is of another type.
-    """
+def _iter_tar_or_reject(path: Path, file: BufferedReader) -> Iterator[tuple[ArchiveMember, ContentOpener]]:
+    """Yield the members of a tar archive. Raises ReleaseError if the file is empty or of another type."""
     head, has_members = file.peek(_HEAD_BYTES), False
     try:
         for entry in _iter_tar_members(file):
             has_members = True
             yield entry
     except tarfile.TarError:
-        if head and not has_members:
+        if has_members:
+            raise
+        if head:
             _raise_unsupported_format(path, head)
-        raise
-    return has_members
+    if not has_members:
+        raise ReleaseError(f"{path} is empty: download or pack it again")
 
 
 def _raise_unsupported_format(path: Path, head: bytes) -> None:
-    for signature, description, remedy in PLUGIN_FORMATS:
-        if re.match(signature, head, re.DOTALL):
-            raise ReleaseError(f"{path} is {description}: {remedy}")
     text = head.removeprefix(b"\xef\xbb\xbf").lstrip()
-    for magic, (description, remedy) in _OTHER_FILE_TYPES.items():
-        if text.startswith(magic):
+    for signature, description, remedy in _OTHER_FILE_TYPES:
+        if re.match(signature, text, re.DOTALL):
             raise ReleaseError(f"{path} is {description}: {remedy.replace('FILE', quote(str(path)))}")
-    raise ReleaseError(f"{path} is not an archive of a known format: pack the folder with tar -czf")
+    raise ReleaseError(
+        f"{path} is not an archive of a known format (tar, or zip in one part): pack the site's folder with tar -czf. "
+        f"Unpack another kind of archive first, for example with 7z x {quote(str(path))}"
+    )
 
 
 def _iter_tar_members(file: IO[bytes]) -> Iterator[tuple[ArchiveMember, ContentOpener]]:
@@ -229,9 +213,9 @@ def _decode_zip_name(path: Path, info: zipfile.ZipInfo) -> str:
     if info.flag_bits & _ZIP_UTF8_FLAG:
         return info.orig_filename
     raw = info.orig_filename.encode("cp437")  # reverses Python's default decoding
-    # APPNOTE.TXT, 4.6.9: the field's tag and length, version 1, the checksum of the other name, and the name.
-    if field := re.search(rb"up(..)\x01%s" % re.escape(zlib.crc32(raw).to_bytes(4, "little")), info.extra, re.DOTALL):
-        raw = info.extra[field.end() : field.end(1) + int.from_bytes(field[1], "little")] or raw
+    # zipfile has read the Unicode Path field, which has the checksum of the other name (APPNOTE.TXT, 4.6.9).
+    if zlib.crc32(raw).to_bytes(4, "little") in info.extra:
+        return info.filename
     try:
         return raw.decode()
     except UnicodeDecodeError:

@@ -13,7 +13,7 @@ from xopen import xopen
 from webha.formats.errors import ReleaseError
 
 READ_CHUNK_BYTES = 1 << 16
-ZSTD_MAGIC, ZIP_MAGIC = b"\x28\xb5\x2f\xfd", b"PK\x03\x04"
+GZIP_MAGIC, ZIP_MAGIC = b"\x1f\x8b", b"PK\x03\x04"
 _COMPRESSION_LAYERS = 2  # a browser may compress a compressed download again
 
 
@@ -65,10 +65,5 @@ def _open_dump_in_zip(path: Path) -> Generator[IO[bytes]]:
                 )
             with archive.open(dumps[0]) as file:
                 yield file
-    # truncated, encrypted or an unsupported compression method
-    except (
-        zipfile.BadZipFile,
-        NotImplementedError,
-        RuntimeError,
-    ) as error:
+    except (zipfile.BadZipFile, RuntimeError) as error:  # truncated, encrypted or an unsupported compression method
         raise ReleaseError(f"{path} cannot be unpacked here ({error}): unzip it, and name the file in it") from error

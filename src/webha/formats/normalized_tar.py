@@ -9,7 +9,7 @@ import re
 import shutil
 import tarfile
 from array import array
-from collections.abc import Collection, Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field, replace
 from functools import cached_property, lru_cache, partial
 from itertools import pairwise
@@ -22,14 +22,13 @@ from webha.formats.archive_listing import Listing, iter_with_progress
 from webha.formats.archive_reader import (
     CHUNK_BYTES,
     LFS_POINTER,
-    MAGIC_UNSUPPORTED_ON_NODES,
     ContentOpener,
     iter_members,
     open_member,
     read_magic_bytes,
     translate_archive_errors,
 )
-from webha.formats.compression import ZIP_MAGIC
+from webha.formats.compression import GZIP_MAGIC, ZIP_MAGIC
 from webha.formats.errors import ReleaseError
 from webha.formats.member import ArchiveMember
 from webha.formats.php_requirements import COMPOSER_CHECK, parse_minimum_php
@@ -53,6 +52,17 @@ _LFS_POINTER_SIZES = range(120, 150)  # three lines, of which only the size vari
 _MACOS_METADATA_NAMES = ("__MACOSX", ".DS_Store")
 
 
+@dataclass
+class Findings:
+    """What the scan of an archive has read from its members' contents."""
+
+    versions: dict[int, str] = field(default_factory=dict)  # application versions, by member index
+    minimum_php: dict[int, tuple[int, int]] = field(default_factory=dict)  # required PHP versions, by member index
+    # These two have paths from the top of the archive.
+    settings_files: dict[str, bytes] = field(default_factory=dict, repr=False)
+    lfs_pointers: set[str] = field(default_factory=set)
+
+
 @dataclass(frozen=True)
 class ArchiveContents:
     """The contents of an archive, viewed from one of its directories (``top``)."""
@@ -61,18 +71,14 @@ class ArchiveContents:
     members: Listing
     left: frozenset[int]  # indexes of the members that are excluded
     dotted: bool  # packed as ".", so there is no enclosing directory
-    versions: Mapping[int, str] = field(compare=False)  # application versions, by member index
-    minimum_php: Mapping[int, tuple[int, int]] = field(compare=False)  # required PHP versions, by member index
+    found: Findings = field(compare=False, repr=False)
     top: str = ""  # the directory, with a trailing slash
-    # These two have paths from the top of the archive.
-    settings_files: Mapping[str, bytes] = field(default_factory=dict, compare=False, repr=False)
-    lfs_pointers: Collection[str] = field(default=(), compare=False)
 
     @property
     def paths(self) -> Iterator[str | None]:
         """Each member's path relative to ``top``, or None for a member that is excluded or outside it."""
         for index, member in enumerate(self.members):
-            name = normalize_member_name(self.path, member.name)
+            name = self.normalize_name(member.name)
             is_included = index not in self.left and f"{name}/".startswith(self.top)
             yield name[len(self.top) :] if is_included else None
 
@@ -86,6 +92,10 @@ class ArchiveContents:
         return frozenset(self.iter_names())
 
     @cached_property
+    def top_level_names(self) -> frozenset[str]:
+        return frozenset(name.partition("/")[0] for name in self.iter_names())
+
+    @cached_property
     def escaping_links(self) -> list[tuple[str, str]]:
         """The symlinks that point outside ``top``, as pairs of path and target."""
         return [
@@ -93,6 +103,9 @@ class ArchiveContents:
             for member, path in self.members_with_paths
             if path and member.kind == "link" and is_escaping_link(path, member.target)
         ]
+
+    def normalize_name(self, name: str) -> str:
+        return normalize_member_name(self.path, name)
 
     def iter_contents(self) -> Iterator[tuple[ArchiveMember, ContentOpener]]:
         """Yield the members with their contents. Files that a directory has gained since the scan are left out."""
@@ -139,25 +152,15 @@ def read_archive_contents(path: Path) -> ArchiveContents:
 @lru_cache(maxsize=4)
 def _scan_archive(path: Path, _mtime_ns: int, _size: int) -> ArchiveContents:
     """Scan an archive. The result is cached, because scanning decompresses the whole file."""
-    found = _Findings()
+    found = Findings()
     members = _iter_inspected_members(path, found)
     listing = Listing(iter_with_progress(members, attrgetter("size"), path, _PROGRESS_TEMPLATE))
     excluded = frozenset(_find_macos_metadata(path, listing)) | _find_superseded_members(path, listing)
     is_dotted = all(f"{member.name}/".startswith("./") for member in listing)
-    return ArchiveContents(path, listing, excluded, is_dotted, **vars(found))
+    return ArchiveContents(path, listing, excluded, is_dotted, found)
 
 
-@dataclass
-class _Findings:
-    """The fields of ``ArchiveContents`` that come from the members' contents."""
-
-    versions: dict[int, str] = field(default_factory=dict)
-    minimum_php: dict[int, tuple[int, int]] = field(default_factory=dict)
-    settings_files: dict[str, bytes] = field(default_factory=dict)
-    lfs_pointers: set[str] = field(default_factory=set)
-
-
-def _iter_inspected_members(path: Path, found: _Findings) -> Iterator[ArchiveMember]:
+def _iter_inspected_members(path: Path, found: Findings) -> Iterator[ArchiveMember]:
     """Yield the archive's members, and record their versions, PHP requirements, settings and Git LFS pointers."""
     version_files = [
         (f"/{app.sign}", app.version.encode()) for app in APPS.values() if app.version and not app.variant_of
@@ -249,25 +252,18 @@ def compute_unpacked_size(archive_contents: ArchiveContents) -> int:
     sizes = dict.fromkeys(_find_hard_link_targets(archive_contents), 0)
     total = 0
     for member, path in archive_contents.members_with_paths:
-        if (name := normalize_member_name(archive_contents.path, member.name)) in sizes:
+        if (name := archive_contents.normalize_name(member.name)) in sizes:
             sizes[name] = member.size
         if path is not None:
-            size = (
-                sizes[normalize_member_name(archive_contents.path, member.target)]
-                if member.kind == "same"
-                else member.size
-            )
+            size = sizes[archive_contents.normalize_name(member.target)] if member.kind == "same" else member.size
             total += round_to_blocks(size) + BLOCK_BYTES
     return total
 
 
 def _find_hard_link_targets(archive_contents: ArchiveContents) -> set[str]:
     """Return the names of the members that hard links refer to."""
-    return {
-        normalize_member_name(archive_contents.path, member.target)
-        for member in archive_contents.members
-        if member.kind == "same"
-    }
+    hard_links = (member for member in archive_contents.members if member.kind == "same")
+    return {archive_contents.normalize_name(link.target) for link in hard_links}
 
 
 def is_escaping_link(path: str, target: str) -> bool:
@@ -300,13 +296,14 @@ def normalize_archive(archive_contents: ArchiveContents, cache: Path, name: str,
 def _is_normalized(archive_contents: ArchiveContents) -> bool:
     """Return True if the nodes can unpack the original archive without conversion.
 
-    They must be able to read it, and stripping its first directory must give the same paths.
+    It must be a plain or gzipped tar archive, and stripping its first directory must give the same paths.
     """
+    is_gzipped = read_magic_bytes(archive_contents.path).startswith(GZIP_MAGIC)
     try:
-        tarfile.open(archive_contents.path).close()
+        tarfile.open(archive_contents.path, "r:gz" if is_gzipped else "r:").close()
     except tarfile.TarError, IsADirectoryError:
         return False
-    return read_magic_bytes(archive_contents.path) not in MAGIC_UNSUPPORTED_ON_NODES and all(
+    return all(
         path is not None
         and member.kind in ("file", "folder", "link")
         and not member.name.startswith("/")  # tar would treat the next component as the first directory
@@ -355,7 +352,7 @@ def _group_hard_links(archive_contents: ArchiveContents) -> dict[int, list[str |
     for index, (member, path) in enumerate(archive_contents.members_with_paths if targets else ()):
         file_index = index
         if member.kind == "same":
-            target = normalize_member_name(archive_contents.path, member.target)
+            target = archive_contents.normalize_name(member.target)
             if target not in index_by_name:
                 raise ReleaseError(
                     f"{archive_contents.path} has {member.name} only as a hard link to {target}, which is not in the "
@@ -363,7 +360,7 @@ def _group_hard_links(archive_contents: ArchiveContents) -> dict[int, list[str |
                 )
             file_index = index_by_name[target]
             hard_links.setdefault(file_index, []).append(path)
-        if (name := normalize_member_name(archive_contents.path, member.name)) in targets:
+        if (name := archive_contents.normalize_name(member.name)) in targets:
             index_by_name[name] = file_index
     return hard_links
 

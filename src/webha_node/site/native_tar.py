@@ -1,26 +1,16 @@
 """Unpack a release onto the local disk with ``tar``, and check the result afterwards.
 
-``tar`` takes half as long as Python's tarfile module.
+``tar`` takes half as long as Python's tarfile module. The control machine repacks anything but a plain or gzipped tar
+archive, because bzip2, xz and zstd are separate packages that a node may lack.
 """
 
+import os
 import stat
 import subprocess
 from collections.abc import Iterable
 from pathlib import Path
 
 from webha_node.site.layout import LayoutError
-
-_GZIP_MAGIC, _TAR_MAGIC, _TAR_MAGIC_OFFSET = b"\x1f\x8b", b"ustar", 257
-
-
-def can_read_archive(archive: Path) -> bool:
-    """Return True if the archive is a plain or gzipped tar file, which tar reads on every Debian.
-
-    bzip2 and xz are separate packages that a node may lack.
-    """
-    with archive.open("rb") as file:
-        header = file.read(_TAR_MAGIC_OFFSET + len(_TAR_MAGIC))
-    return header.startswith(_GZIP_MAGIC) or header[_TAR_MAGIC_OFFSET:] == _TAR_MAGIC
 
 
 def unpack_archive(archive: Path, into: Path) -> list[tuple[Path, str]]:
@@ -42,6 +32,30 @@ def unpack_archive(archive: Path, into: Path) -> list[tuple[Path, str]]:
             f"({first_error})"
         )
     return normalize_modes(into.iterdir())
+
+
+def create_symlinks(into: Path, symlinks: Iterable[tuple[Path, str]]) -> None:
+    """Create the symlinks, and check that each stays inside ``into``, even through other symlinks.
+
+    Call this after all files are written, so that no file is written through a symlink.
+    """
+    for path, target in symlinks:
+        require_symlink_inside(into, path, target)
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.symlink_to(target)
+    for path, target in symlinks:
+        require_symlink_inside(into, path, target)
+
+
+def require_symlink_inside(into: Path, path: Path, target: str) -> None:
+    """Raise LayoutError if the symlink at ``path`` points outside ``into``."""
+    real_root, normalized_target = into.resolve(), os.path.normpath(path.parent.relative_to(into) / target)
+    if (
+        normalized_target.startswith(("..", "/"))
+        or not path.parent.resolve().is_relative_to(real_root)
+        or not path.resolve().is_relative_to(real_root)
+    ):
+        raise LayoutError(f"the link {path.relative_to(into)} of the archive leads out of it, to {target}")
 
 
 def normalize_modes(paths: Iterable[Path]) -> list[tuple[Path, str]]:

@@ -15,7 +15,6 @@ from typing import Any
 from webha_node.site import file_list, former_releases, hard_links, layout, local_releases, native_tar
 from webha_node.site.apps import APPS, App
 from webha_node.site.layout import BUNDLED_SHARED_DIR, RELEASES_DIR, LayoutError
-from webha_node.site.unpacking import create_symlinks, require_symlink_inside, unpack_archive
 from webha_node.trees.copying import PARALLEL_WRITERS
 
 KEEP_DISCARDED_DAYS, _DISCARDED_PREFIX = 30, "discarded-"  # for the dump of the data that a rollback discards
@@ -30,7 +29,7 @@ def add_release(root: Path, archive: Path, release: str, metadata: dict[str, Any
     With ``base``, the archive has only a list of all files, and those that differ from that release's.
 
     Does nothing if the release exists. A release whose unpacking was interrupted is written again, and one that does
-    not fit leaves nothing behind. Raises LayoutError, OSError or tarfile.TarError.
+    not fit leaves nothing behind. Raises LayoutError or OSError.
     """
     if is_release_on_volume(root, release):
         return
@@ -71,11 +70,8 @@ def _unpack_and_complete(root: Path, archive: Path, release: str, metadata: dict
 
 
 def _unpack_release(archive: Path, partial_dir: Path) -> None:
-    if not native_tar.can_read_archive(archive):
-        unpack_archive(archive, partial_dir)
-        return
     for path, target in native_tar.unpack_archive(archive, partial_dir):
-        require_symlink_inside(partial_dir, path, target)
+        native_tar.require_symlink_inside(partial_dir, path, target)
     partial_dir.chmod(0o755)
 
 
@@ -90,7 +86,7 @@ def _unpack_difference(root: Path, archive: Path, partial_dir: Path, base: str) 
             path: donor.entries[path] for path, entry in entries.items() if S_ISREG(entry.mode) and not entry.content
         }
         sources = [Path(uploaded), *local_releases.list_archives(root, base)]
-        create_symlinks(partial_dir, hard_links.build_tree(entries, partial_dir, donor, sources))
+        native_tar.create_symlinks(partial_dir, hard_links.build_tree(entries, partial_dir, donor, sources))
     return entries
 
 

@@ -1,4 +1,4 @@
-"""Unpack an archive onto the volume with several writers.
+"""Unpack an archive of uploads onto the volume with several writers.
 
 An archive lists its files folder by folder, but Gluster's writers wait for each other within a folder. Small files are
 therefore collected in a temporary file on the local disk, and then written to many folders at once.
@@ -8,7 +8,7 @@ import os
 import shutil
 import tarfile
 import tempfile
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field
 from functools import lru_cache, partial
 from io import BytesIO
@@ -70,17 +70,15 @@ def unpack_archive(
     into: Path,
     owner: str | None = None,
     *,
-    links: bool = True,
     file_count: int = 0,
     is_present: Callable[[str, int], bool] = lambda _name, _size: False,
 ) -> None:
     """Unpack the contents of the archive's top-level directory into ``into``.
 
-    The files belong to ``owner``, by default root, and nobody else can write to them. Symlinks must point inside the
-    archive, and are refused altogether unless ``links`` is set. ``is_present`` gets each file's name and size, and
-    says whether to skip it. ``file_count`` is for the display of the progress. Raises LayoutError.
+    The files belong to ``owner``, by default root, and nobody else can write to them. Symlinks are refused.
+    ``is_present`` gets each file's name and size, and says whether to skip it. ``file_count`` is for the display of the
+    progress. Raises LayoutError.
     """
-    symlinks: list[tuple[Path, str]] = []
     # Cached, because each mkdir of an existing directory is a round trip to all bricks.
     ensure_directory = lru_cache(maxsize=64)(partial(_create_directory, owner=owner))
     if owner is not None:
@@ -95,20 +93,12 @@ def unpack_archive(
             path = into / relative_path
             if member.isdir():
                 ensure_directory(path)
-            elif member.issym():
-                symlinks.append((path, member.linkname))
             elif is_present(str(relative_path), member.size):
                 meter.skip(1)
             else:
                 ensure_directory(path.parent)
                 writer.add_file(str(relative_path), member, tar.extractfile(member) or BytesIO())
         writer.flush()
-    if symlinks and not links:
-        raise LayoutError(
-            f"the archive has symbolic links ({symlinks[0][0].relative_to(into)}): "
-            "uploads may have files and folders only"
-        )
-    create_symlinks(into, symlinks)
 
 
 def _create_directory(path: Path, owner: str | None) -> None:
@@ -116,41 +106,17 @@ def _create_directory(path: Path, owner: str | None) -> None:
         path.mkdir(mode=0o755, parents=True, exist_ok=True)
 
 
-def create_symlinks(into: Path, symlinks: Iterable[tuple[Path, str]]) -> None:
-    """Create the symlinks, and check that each stays inside ``into``, even through other symlinks.
-
-    Call this after all files are written, so that no file is written through a symlink.
-    """
-    for path, target in symlinks:
-        require_symlink_inside(into, path, target)
-        path.parent.mkdir(parents=True, exist_ok=True)
-        path.symlink_to(target)
-    for path, target in symlinks:
-        require_symlink_inside(into, path, target)
-
-
-def require_symlink_inside(into: Path, path: Path, target: str) -> None:
-    """Raise LayoutError if the symlink at ``path`` points outside ``into``."""
-    real_root, normalized_target = into.resolve(), os.path.normpath(path.parent.relative_to(into) / target)
-    if (
-        normalized_target.startswith(("..", "/"))
-        or not path.parent.resolve().is_relative_to(real_root)
-        or not path.resolve().is_relative_to(real_root)
-    ):
-        raise LayoutError(f"the link {path.relative_to(into)} of the archive leads out of it, to {target}")
-
-
 def _iterate_safe_members(tar: tarfile.TarFile) -> Iterator[tuple[PurePosixPath, tarfile.TarInfo]]:
     """Yield each archive member with its path below the archive's top-level directory.
 
-    Raises LayoutError for a path that leads outside it, and for a special file or hard link.
+    Raises LayoutError for a path that leads outside it, and for a link or a special file.
     """
     for member in tar:
         tar.members.clear()  # type: ignore[attr-defined]  # tarfile caches every member that it has read
         relative_path = PurePosixPath(member.name.partition("/")[2])
         if ".." in relative_path.parts or relative_path.is_absolute():
             raise LayoutError(f"the entry {member.name} of the archive reaches out of its folder")
-        if not (member.isdir() or member.isfile() or member.issym()):
-            raise LayoutError(f"the entry {member.name} of the archive is neither a file, a folder nor a link")
+        if not (member.isdir() or member.isfile()):
+            raise LayoutError(f"the entry {member.name} of the archive is a link or a special file, not an upload")
         if relative_path.parts:
             yield relative_path, member

@@ -54,7 +54,7 @@ def repack(folder: Path, path: Path) -> None:
 def unpack(folder: Path, path: Path) -> None:
     destination = folder / f"{path.name}.unpacked"
     destination.mkdir()
-    unpacking.unpack_archive(path, destination, links=False)
+    unpacking.unpack_archive(path, destination)
 
 
 def write_dump(folder: Path, count: int) -> Path:

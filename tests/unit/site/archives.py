@@ -40,13 +40,14 @@ def prefix_names(folder, files):
     return {f"{folder}{name}": text for name, text in files.items()}
 
 
-def unpack_and_read(path: Path) -> dict[str, str]:
+def unpack_and_read(path: Path, *, is_release: bool = False) -> dict[str, str]:
     """Unpack an archive with the nodes' own code, and return each file's text by its name."""
-    from webha_node.site import unpacking  # noqa: PLC0415 (node-side code)
+    from webha_node.site import native_tar, unpacking  # noqa: PLC0415 (node-side code)
 
     target_dir = path.with_name(f"{path.name}.unpacked")
     target_dir.mkdir()
-    unpacking.unpack_archive(path, target_dir)
+    unpack = native_tar.unpack_archive if is_release else unpacking.unpack_archive
+    unpack(path, target_dir)
     return {
         str(file.relative_to(target_dir)): file.read_text() for file in sorted(target_dir.rglob("*")) if file.is_file()
     }

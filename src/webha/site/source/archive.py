@@ -120,9 +120,8 @@ def read_archive_version(path: Path, app: App = apps.DRUPAL) -> str | None:
 @lru_cache(maxsize=4)
 def _find_declared_version(contents: ArchiveContents, version_files: frozenset[str]) -> str | None:
     """Return the version declared by the first member whose path is in ``version_files``."""
-    return next(
-        (contents.versions.get(index) for index, name in enumerate(contents.paths) if name in version_files), None
-    )
+    versions = contents.found.versions
+    return next((versions.get(index) for index, name in enumerate(contents.paths) if name in version_files), None)
 
 
 def build_archive_metadata(path: Path, checksum: str, app: App = apps.DRUPAL) -> dict[str, str | None]:
@@ -173,7 +172,7 @@ def _locate_application(contents: ArchiveContents, app: App) -> ArchiveContents:
     """Return the archive's only site. An archive that is one project is taken whole, with anything nested in it."""
     roots = _list_candidate_roots(contents)
     project = next((root for root in roots if _is_complete_application(root, app)), None)
-    if project is not None and not _is_hosting_account(project.names):
+    if project is not None and not _is_hosting_account(project.top_level_names):
         return project
     parts = locate_site_parts(contents.iter_names())
     require_single_candidate(
@@ -187,18 +186,14 @@ def _locate_application(contents: ArchiveContents, app: App) -> ArchiveContents:
     unsupported_sites.require_supported_site(contents.path, contents.names, parts.sites, app)
     for site in parts.sites:
         if _is_complete_application(root := contents.descend_into(site.root), app):
-            print_selection(
-                describe_selection(
-                    contents.path, contents.iter_names(), site.root, f"becomes the site's code ({app.title})"
-                )
-            )
+            destination = f"becomes the site's code ({app.title})"
+            print_selection(describe_selection(contents.path, contents.iter_names(), site.root, destination))
             return root
     raise ReleaseError(_describe_invalid_release(contents, roots, app))
 
 
-def _is_hosting_account(names: frozenset[str]) -> bool:
+def _is_hosting_account(top_level: frozenset[str]) -> bool:
     """Return True for an account's home directory that looks like a project because its site is in web/."""
-    top_level = {name.partition("/")[0] for name in names}
     return not top_level & {"index.php", "composer.json", "vendor"} and bool(
         top_level & {"ssl", ".ssh", "Maildir", "cgi-bin"}
     )

@@ -7,7 +7,6 @@ import stat
 import tarfile
 from collections.abc import Iterable
 from contextlib import ExitStack
-from dataclasses import dataclass
 from pathlib import Path
 from posixpath import dirname
 from tempfile import SpooledTemporaryFile
@@ -25,16 +24,12 @@ _MAX_SPOOL_BYTES = 64 << 20
 _DIRECTORY = Entry(stat.S_IFDIR | 0o755)
 
 
-@dataclass(frozen=True)
-class Difference:
-    """An archive with a release's list of files and its changed files, and the disk space that they need."""
+def pack_difference(contents: ArchiveContents, without: Iterable[str], base: FileList, path: Path) -> int:
+    """Write the difference between ``contents`` and the release with the files ``base`` to ``path``.
 
-    path: Path
-    unpacked_bytes: int
-
-
-def pack_difference(contents: ArchiveContents, without: Iterable[str], base: FileList, path: Path) -> Difference:
-    """Write the difference between ``contents`` and the release with the files ``base``. Raises ReleaseError."""
+    The archive has the release's list of files and its changed files. Return the disk space that they need. Raises
+    ReleaseError.
+    """
     entries: FileList = {}
     unpacked_bytes = 0
     members = zip(iter_members(contents.path), iter_output_paths(contents, set(without)), strict=True)
@@ -56,7 +51,7 @@ def pack_difference(contents: ArchiveContents, without: Iterable[str], base: Fil
             )
     except OSError as error:
         raise ReleaseError(f"the changed files could not be packed in {path.parent}: {error}") from error
-    return Difference(path, unpacked_bytes + BLOCK_BYTES * sum(entry == _DIRECTORY for entry in entries.values()))
+    return unpacked_bytes + BLOCK_BYTES * sum(entry == _DIRECTORY for entry in entries.values())
 
 
 def _add_parents(entries: FileList, name: str) -> None:

@@ -145,21 +145,16 @@ def _is_php_compatible(number: Version, debian: int, php_version: str | None) ->
     return number.major in MIN_PHP_BY_DRUPAL and MIN_PHP_BY_DRUPAL[number.major] <= available
 
 
-def _pick_highest_version(releases: Sequence[PublishedRelease]) -> PublishedRelease | None:
-    return max(releases, key=lambda release: release.version, default=None)
+def _list_compatible_releases(feed: Feed, debian: int, php_version: str | None) -> list[PublishedRelease]:
+    """Return the releases that run on ``php_version`` or this Debian's PHP, the newest first."""
+    releases = sorted(feed.releases, key=lambda release: release.version, reverse=True)
+    return [release for release in releases if _is_php_compatible(release.version, debian, php_version)]
 
 
 def find_newest_supported_release(feed: Feed, debian: int, php_version: str | None = None) -> PublishedRelease | None:
     """Return the newest supported, secure release that runs on ``php_version`` or this Debian's PHP, or None."""
-    return _pick_highest_version(
-        [
-            release
-            for release in feed.releases
-            if _is_php_compatible(release.version, debian, php_version)
-            and feed.is_supported(release)
-            and not release.insecure
-        ]
-    )
+    compatible = _list_compatible_releases(feed, debian, php_version)
+    return next((release for release in compatible if feed.is_supported(release) and not release.insecure), None)
 
 
 def is_known_insecure(number: str | None) -> bool:
@@ -226,12 +221,8 @@ def choose_from_feed(feed: Feed, request: ReleaseSettings, debian: int) -> tuple
     php = f"PHP {request.php_version}" if request.php_version else f"the PHP of Debian {debian}"
     remedy = "php_version" if request.php_version else "Debian"
     if request.version is None:
-        compatible = [
-            release for release in feed.releases if _is_php_compatible(release.version, debian, request.php_version)
-        ]
-        candidate = best or _pick_highest_version(
-            [release for release in compatible if not release.insecure or request.insecure]
-        )
+        compatible = _list_compatible_releases(feed, debian, request.php_version)
+        candidate = best or next((release for release in compatible if not release.insecure or request.insecure), None)
         if candidate is None:
             raise ReleaseError(
                 f"{FEED_HOST} lists no secure Drupal release that runs on {php}: use a newer {remedy}, "

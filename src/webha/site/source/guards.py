@@ -19,7 +19,7 @@ _GUARD_PATTERN = re.compile(
 
 def require_decided_php_settings(code: ArchiveContents, php_settings: Container[str]) -> None:
     """Raise ReleaseError if the code relies on a PHP setting in a file that PHP ignores here."""
-    for path, content in code.settings_files.items():
+    for path, content in code.found.settings_files.items():
         name = path.removeprefix(code.top)
         if name.rpartition("/")[2] in (".htaccess", ".user.ini") and name in code.names:
             for key in (match.decode().lower() for match in _GUARD_PATTERN.findall(content)):
@@ -31,5 +31,5 @@ def require_decided_php_settings(code: ArchiveContents, php_settings: Container[
 
 
 def require_no_lfs_pointers(code: ArchiveContents) -> None:
-    if listed := format_names(sorted(name for name in code.names if code.top + name in code.lfs_pointers)):
+    if listed := format_names(sorted(name for name in code.names if code.top + name in code.found.lfs_pointers)):
         raise ReleaseError(f"the code has Git LFS pointers in place of files: {listed}. Fetch them with git lfs pull")

@@ -71,7 +71,7 @@ def omit_excluded_paths(root: ArchiveContents, app: App, kept: Container[str]) -
 
 def omit_installer(root: ArchiveContents) -> ArchiveContents:
     """Return a WordPress site without Duplicator's files, with which any visitor could replace it or read its dump."""
-    found = set(filter(_DUPLICATOR_NAME.fullmatch, {name.partition("/")[0] for name in root.names}))
+    found = set(filter(_DUPLICATOR_NAME.fullmatch, root.top_level_names))
     if not found - {"installer.php"}:  # alone, it may be the owner's script
         return root
     print_selection(f"Duplicator's installer is not sent: {', '.join(sorted(found))}")
@@ -107,6 +107,6 @@ def describe_leftovers(root: ArchiveContents, app: App, deployed: Container[str]
         if listed := format_names(paths):
             yield f"the code includes {text}: {listed}. Remove what the site does not need from site_source"
     for name in filter(_DRUPAL_SETTINGS.fullmatch, new_names):
-        code = root.settings_files.get(root.top + name, b"").decode(errors="replace")
+        code = root.found.settings_files.get(root.top + name, b"").decode(errors="replace")
         if listed := format_names(dict.fromkeys(_HOST_SETTING.findall(re.sub(r"(?s)/\*.*?\*/", "", code)))):
             yield f"{name} refers to a path or a cache of the old server, in {listed}. Correct or remove that"

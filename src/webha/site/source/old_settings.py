@@ -121,4 +121,5 @@ def _read_from_folder(folder: Path, app: App, paths: tuple[str, ...]) -> dict[st
 def _read_from_archive(archive: Path, app: App, paths: tuple[str, ...]) -> dict[str, bytes]:
     root = find_application_root(archive, app)
     names = {path: normpath(join(root.top, get_docroot(root, app), path)) for path in paths}
-    return {path: root.settings_files[name] for path, name in names.items() if name in root.settings_files}
+    files = root.found.settings_files
+    return {path: files[name] for path, name in names.items() if name in files}

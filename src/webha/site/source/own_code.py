@@ -5,6 +5,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from webha.formats.errors import ReleaseError
+from webha.formats.site_locator import format_names
 from webha.ground.cache_dir import CACHE_DIR
 from webha.run.summary import add_final_note
 from webha.settings.configured_site import ConfiguredSite
@@ -14,8 +15,6 @@ from webha.site.source.composer import pack_project
 from webha.site.source.git import Checkout
 from webha.site.source.wp_content import add_wordpress
 from webha_node.site.apps import WORDPRESS
-
-_MAX_LISTED = 6
 
 
 def locate_site_folder(source: Path, site: ConfiguredSite) -> Path:
@@ -52,8 +51,7 @@ def build_commit(checkout: Checkout, origin: GitOrigin, data: Settings, running_
             name = str(path.relative_to(site.folder))
             if name in names or f"wp-content/{name}" in names:
                 published.append(name)
-    if published:
-        listed = ", ".join(published[:_MAX_LISTED]) + (", …" if published[_MAX_LISTED:] else "")
+    if listed := format_names(published):
         add_final_note(
             f"{site.message_prefix}the release includes paths that are marked export-ignore, or that npm has "
             f"installed: {listed}. If the site does not need them, remove them at the end of site_build"

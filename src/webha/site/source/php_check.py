@@ -16,9 +16,8 @@ def require_compatible_php(archive: Path, app: App, debian: int, chosen: str | N
     Only files that every page loads count: an extension may be inactive, and its vendor/ unused.
     """
     contents = find_application_root(archive, app)
-    declared = {
-        path: contents.minimum_php[index] for index, path in enumerate(contents.paths) if index in contents.minimum_php
-    }
+    minimums = contents.found.minimum_php
+    declared = {path: minimums[index] for index, path in enumerate(contents.paths) if index in minimums}
     available = chosen or PHP_VERSIONS[debian]
     # The application comes first, because no choice of packages lowers its own minimum.
     core_files = (join_docroot_path(docroot, app.sign) for docroot in app.docroots)

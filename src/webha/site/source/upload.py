@@ -55,8 +55,8 @@ def prepare_upload(
     ):
         add_final_note(note)
     if base_files:
-        difference = pack_difference(contents, upload_links, base_files, CACHE_DIR / name)
-        return Upload(difference.path, True, metadata, base, difference.unpacked_bytes, difference.unpacked_bytes)
+        changed_bytes = pack_difference(contents, upload_links, base_files, CACHE_DIR / name)
+        return Upload(CACHE_DIR / name, True, metadata, base, changed_bytes, changed_bytes)
     path = normalized_tar.normalize_archive(contents, CACHE_DIR, name, upload_links)
     unpacked_bytes = normalized_tar.compute_unpacked_size(contents)
     return Upload(path, path != archive, metadata, "", unpacked_bytes, path.stat().st_size)

@@ -64,11 +64,8 @@ def add_wordpress(folder: Path, data: Settings, running_version: str) -> Path:
     if data.wordpress_archive:
         unpack_package(Path(data.wordpress_archive).expanduser(), site, data.wordpress_archive)
         version, sign = _choose_version(content, ""), site / WORDPRESS.sign
-        if (
-            version
-            and sign.exists()
-            and f"$wp_version = '{version}'" not in sign.read_text(encoding="utf-8", errors="replace")
-        ):
+        code = sign.read_text(encoding="utf-8", errors="replace") if sign.exists() else None
+        if version and code is not None and f"$wp_version = '{version}'" not in code:
             raise ReleaseError(f"{VERSION_FILE} names {version}, but wordpress_archive has another version: change one")
     else:
         _download_wordpress(site, _choose_version(content, running_version), data.wordpress_downloads)

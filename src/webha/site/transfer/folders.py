@@ -36,13 +36,13 @@ def find_writable_folders(
 
 
 def _read_folder(source: Path, archive: ArchiveContents | None, path: str) -> ArchiveContents | None:
-    if archive is None:
-        contents = read_archive_contents(source / path) if (source / path).is_dir() else None
+    if archive is None and (source / path).is_dir():
+        contents = read_archive_contents(source / path)
+    elif archive is not None and any(name.startswith(f"{path}/") for name in archive.iter_names()):
+        contents = archive.descend_into(path)
     else:
-        contents = (
-            archive.descend_into(path) if any(name.startswith(f"{path}/") for name in archive.iter_names()) else None
-        )
-    if contents and any(member.kind == "link" and name is not None for member, name in contents.members_with_paths):
+        return None
+    if any(member.kind == "link" and name is not None for member, name in contents.members_with_paths):
         raise ReleaseError(f"{source}: {path} has a link: copy what links lead to, with rsync -L or tar -h")
     return contents
 

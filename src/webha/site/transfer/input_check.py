@@ -92,11 +92,8 @@ class InputCheck:
         app = self._app = self._app or next(iter(apps), DRUPAL)
         self.notes += filter(None, [own_code.describe_unused_input(self._data.site)])
         if source.is_dir():
-            source = Path(
-                own_code.pack_site(
-                    source, Settings({"app": app.name, "wordpress_archive": self._data.wordpress_archive}), ""
-                ).archive
-            )
+            settings = Settings({"app": app.name, "wordpress_archive": self._data.wordpress_archive})
+            source = Path(own_code.pack_site(source, settings, "").archive)
         code = find_application_root(source, app)
         self.needs.append(f'the setting app = "{app.name}"')
         size, version = normalized_tar.compute_unpacked_size(code), read_archive_version(source, app)
@@ -158,7 +155,7 @@ class InputCheck:
         if not uploads.file_count:
             raise ReleaseError(f"{path} has no files: name the folder that has the {title}")
         if title == "uploads" and self._app is not PHP and not has_signs_of_uploads(uploads.held):
-            top_level_names = sorted({name.partition("/")[0] for name in uploads.held.iter_names()})
+            top_level_names = sorted(uploads.held.top_level_names)
             self.notes.append(
                 f"{path} does not look like the site's uploads (its top has {format_names(top_level_names)}), and an "
                 "import would publish all of it: check that it is wp-content/uploads or sites/default/files"

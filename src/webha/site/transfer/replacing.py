@@ -221,10 +221,8 @@ def _send_change(
     all_nodes: NodeRunner, node: str, what: str, source: UploadsArchive, listing: mirror.Listing
 ) -> tuple[mirror.Change, str]:
     """Send the files that the site lacks, and return the change with its summary."""
-    difference, remote_path = (
-        differences.compare_uploads(source.listing, listing),
-        f"{UPLOAD_DIR}/webha-import-{quote(what, safe='')}",
-    )
+    difference = differences.compare_uploads(source.listing, listing)
+    remote_path = f"{UPLOAD_DIR}/webha-import-{quote(what, safe='')}"
     with source.prepare_for_transfer(CACHE_DIR, without=source.listing.keys() - difference.sent_paths) as archive:
         large_files.send_file(all_nodes, node, archive, remote_path)
     return differences.build_change(what, source, difference, remote_path), f"{_get_title(what)}: {difference}"

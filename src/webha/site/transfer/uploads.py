@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from functools import cached_property, lru_cache
 from hashlib import file_digest
 from pathlib import Path
-from posixpath import dirname
+from posixpath import basename, dirname
 
 from webha.formats import normalized_tar
 from webha.formats.archive_listing import print_selection
@@ -160,7 +160,7 @@ def _select_uploads(archive: ArchiveContents) -> ArchiveContents:
 
 def _is_uploads_folder(contents: ArchiveContents) -> bool:
     """Return True if the top has dated folders or Drupal's .htaccess for uploads, and is not the top of a site."""
-    top_level_names = {name.partition("/")[0] for name in contents.iter_names()}
+    top_level_names = contents.top_level_names
     if not top_level_names.isdisjoint({"wp-content", "sites", "composer.json"}) and "index.php" in top_level_names:
         return False
     has_htaccess = ".htaccess" in top_level_names and top_level_names.isdisjoint({"index.php", "composer.json"})
@@ -192,7 +192,7 @@ def _select_private_files(archive: ArchiveContents) -> ArchiveContents:
 
 def _find_uploads_directory(contents: ArchiveContents) -> ArchiveContents:
     """Return the contents of the archive's uploads directory."""
-    top_level_names = {name.partition("/")[0] for name in contents.iter_names()}
+    top_level_names = contents.top_level_names
     if len(top_level_names) == 1 and _PANTHEON_DIR.fullmatch(top := next(contents.iter_enclosing_dirs(), "")):
         return _require_guarded_private_files(contents.descend_into(top))
     if contents.dotted and (
@@ -209,14 +209,8 @@ def _find_uploads_directory(contents: ArchiveContents) -> ArchiveContents:
             f"{contents.path} does not have exactly one folder of uploads (its top has "
             f"{', '.join(sorted(top_level_names)[:5]) or 'nothing'}): {_PACK_HINT}"
         )
-    folder = next(
-        (
-            path
-            for path in (*top_level_names, *contents.iter_enclosing_dirs())
-            if path.rpartition("/")[2] in UPLOAD_DIR_NAMES
-        ),
-        None,
-    )
+    candidates = (*top_level_names, *contents.iter_enclosing_dirs())
+    folder = next((path for path in candidates if basename(path) in UPLOAD_DIR_NAMES), None)
     if folder is None:
         raise ReleaseError(
             f"{contents.path} has no folder named files or uploads, only {min(top_level_names)}: unpack it, and pack "

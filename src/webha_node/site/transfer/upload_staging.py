@@ -77,9 +77,7 @@ def import_archive(
         staging_dir.mkdir(parents=True)
         staging_dir.parent.chmod(0o755)
     try:
-        unpack_archive(
-            archive, staging_dir, owner, links=False, file_count=file_count or 0, is_present=present.is_present
-        )
+        unpack_archive(archive, staging_dir, owner, file_count=file_count or 0, is_present=present.is_present)
         count = present.skipped_count + sum(len(names) for _, _, names in os.walk(staging_dir))
         _require_all_files(count, file_count)
         unmoved_count, repaired_count = _move_into_place(staging_dir, uploads_dir, only_repairs)

@@ -27,6 +27,12 @@ def archive(tmp_path):
     return write_tar(tmp_path / "files.gz", {f"files/{name}": text for name, text in FILES.items()})
 
 
+def test_uploads_too_large_to_buffer_are_unpacked_intact(tmp_path, archive, monkeypatch):
+    monkeypatch.setattr(unpacking, "_MAX_BUFFERED_FILE_BYTES", 4)
+    unpacking.unpack_archive(archive, tmp_path / "into")
+    assert read_files(tmp_path / "into") == FILES
+
+
 def test_interrupted_import_writes_only_the_remaining_files(tmp_path, archive, monkeypatch):
     uploads, written = write_files(tmp_path / "site/uploads", {"0/0.jpg": "the site's own"}), []
 

@@ -53,7 +53,8 @@ class Cluster:
         contents = find_application_root(source or pack_project(self.project, self.home / "cache", PHP), PHP)
         base = layout.get_current_release(self.root) or ""
         if base_files := file_list.read_list(local_releases.get_list_path(self.root, base)):
-            return pack_difference(contents, (), base_files, self.home / "sent.tar").path, base
+            pack_difference(contents, (), base_files, self.home / "sent.tar")
+            return self.home / "sent.tar", base
         return normalize_archive(contents, self.home, "sent.tar"), ""
 
     def deploy(self, source: Path | None = None) -> str:

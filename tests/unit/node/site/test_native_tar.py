@@ -1,4 +1,4 @@
-"""Unpacking with tar and with Python gives the same release and refuses the same archives."""
+"""Unpacking a release with tar sets standard permissions, and refuses dangerous archives."""
 
 import io
 import shlex
@@ -7,13 +7,13 @@ import tarfile
 
 import pytest
 
-from webha_node.site import layout, native_tar, release_store
+from webha_node.site import layout, release_store
 
 from ...stubs import fake_program
 from .volume import NEW, create_volume
 
 LOCAL = f"{NEW}{layout.LOCAL_SUFFIX}"
-FORMS = {"w": True, "w:gz": True, "w:xz": False, "w:bz2": False}  # archive mode: whether native tar unpacks it
+FORMS = ["w", "w:gz"]
 
 
 def build_member(name, mode=0o644, kind=tarfile.REGTYPE, target=""):
@@ -38,7 +38,6 @@ def add_release(tmp_path, monkeypatch):
                 content = info.name.encode() if info.isfile() else b""
                 info.size = len(content)
                 tar.addfile(info, io.BytesIO(content))
-        assert native_tar.can_read_archive(tmp_path / "archive") == FORMS[form]
         release_store.add_release(root, tmp_path / "archive", LOCAL, {})
         return layout.get_release_dir(root, LOCAL)
 
@@ -65,7 +64,7 @@ def test_unpacked_site_code_gets_standard_permissions_and_owner_regardless_of_th
     assert (release_dir / "index.php").stat().st_mtime > 0, "the time of unpacking, not the archive's"
 
 
-@pytest.mark.parametrize("form", ["w:gz", "w:xz"])
+@pytest.mark.parametrize("form", FORMS)
 @pytest.mark.parametrize(
     "members",
     [
@@ -74,6 +73,7 @@ def test_unpacked_site_code_gets_standard_permissions_and_owner_regardless_of_th
         [build_member("pipe", kind=tarfile.FIFOTYPE)],
         [build_symlink("x", "/etc/passwd")],
         [build_symlink("up", "../.."), build_member("up/outside")],
+        [build_symlink("core/up", "../core"), build_symlink("core/up/x", "../../../outside")],
         [build_symlink("p/q/d", "../.."), build_symlink("x", "p/q/d/../../../outside")],
     ],
 )

@@ -5,7 +5,7 @@ import json
 import tarfile
 from pathlib import Path
 
-from webha_node.site import layout, model, release_store, unpacking
+from webha_node.site import layout, model, release_store
 from webha_node.site.application import DatabaseCheck, UpdateCommands
 from webha_node.site.apps import APPS
 from webha_node.system.refusal import ChangeError
@@ -58,7 +58,7 @@ def store_release(root: Path, archive: Path, release: str, metadata: dict[str, s
         return
     release_dir = layout.get_release_dir(root, release)
     release_dir.mkdir(parents=True)
-    unpacking.unpack_archive(archive, release_dir)
+    release_store._unpack_release(archive, release_dir)
     if (app := APPS.get(metadata.get("app", ""))) and app.marker:
         (release_dir / app.marker).touch()
     release_store._move_bundled_shared_files_aside(release_dir)
