@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Any
 
 from webha_node.site import apps, drush_runner, layout, tools, web_server
-from webha_node.site.code_runner import run_site_code
+from webha_node.site.code_runner import run_site_code, summarize_output
 from webha_node.site.model import Site
 from webha_node.sql import database, dumping, restoring
 from webha_node.system import files
@@ -107,9 +107,8 @@ class Application:
         app, served_dir = layout.detect_app_and_served_dir(release_dir)
         drush_path = drush_runner.find_drush(release_dir) if app is apps.DRUPAL else None
         if drush_path is not None:
-            drush_runner.run_updatedb(
-                find_account(self.root), drush_path, served_dir, self.site.vip, UPDATE_TIMEOUT_SECONDS
-            )
+            account = find_account(self.root)
+            drush_runner.run_updatedb(account, drush_path, served_dir, self.site.vip, UPDATE_TIMEOUT_SECONDS)
             if remaining_updates := self.check_database(release).updates:
                 raise ChangeError(f"drush updatedb left {', '.join(remaining_updates)}")
             return
@@ -123,13 +122,11 @@ class Application:
         words = [program, *(["--yes"] if program == "drush" else []), *arguments]
         command = tools.build_command(self.site, release, words, commands.url, commands.wp_cli)
         process = run_site_code(command.argv, UPDATE_TIMEOUT_SECONDS, cwd=command.cwd, env=command.env)
-        status, text = process.returncode, process.stdout + process.stderr
-        end = " ".join(text.split())[-drush_runner.MAX_ERROR_CHARS :]
-        if status:
-            raise ChangeError(f"`{line}` exited with status {status}: {end}")
+        if process.returncode:
+            raise ChangeError(f"`{line}` exited with status {process.returncode}: {summarize_output(process)}")
         if process.stdout.rstrip().endswith("[y/n]"):  # WP_CLI::confirm exits with 0 if it gets no answer
-            raise ChangeError(f"`{line}` stopped at a question, so add --yes to it: {end}")
-        return text
+            raise ChangeError(f"`{line}` stopped at a question, so add --yes to it: {summarize_output(process)}")
+        return process.stdout + process.stderr
 
     def rebuild_caches(self, release: str) -> None:
         """Discard all of the application's caches."""
@@ -161,17 +158,18 @@ class Application:
 
     def fetch_front_page(self, address: str = "127.0.0.1") -> front_page.Page:
         """Request the front page from the node at ``address``, with the password if this is a staging site."""
-        login = find_account(self.root).config_dir / front_page.LOGIN_FILE
         hosts = (self.site.vip, *self.site.hosts.split())
-        return front_page.fetch_front_page(hosts, address, login if login.exists() else None)
+        return front_page.fetch_front_page(hosts, address, self._find_login())
 
     def fetch_page(self, path: str, *, is_closed: bool = False) -> front_page.Page:
         """Request a page from this node under the site's name, as a visitor would."""
-        login = find_account(self.root).config_dir / front_page.LOGIN_FILE
         hosts = (*self.site.hosts.split(), self.site.vip)
-        return front_page.fetch_front_page(
-            hosts, login=login if login.exists() else None, path=path, is_closed=is_closed
-        )
+        return front_page.fetch_front_page(hosts, login=self._find_login(), path=path, is_closed=is_closed)
+
+    def _find_login(self) -> Path | None:
+        """Return the file with the password of a staging site."""
+        login = find_account(self.root).config_dir / front_page.LOGIN_FILE
+        return login if login.exists() else None
 
     def list_admin_paths(self) -> list[str]:
         app = layout.detect_app(layout.get_code_dir(self.root, layout.get_current_release(self.root)))

@@ -14,6 +14,7 @@ from webha_node.system.refusal import ChangeError
 
 MAX_OUTPUT_BYTES = 200_000_000
 _KEPT_BYTES = 16_000_000
+_MAX_SUMMARY_CHARS = 600
 
 
 def run_site_code(
@@ -47,6 +48,11 @@ def run_site_code(
                 os.killpg(process.pid, signal.SIGKILL)
             process.wait()
         return subprocess.CompletedProcess(argv, process.returncode, _read_end(output), _read_end(errors))
+
+
+def summarize_output(process: subprocess.CompletedProcess[str]) -> str:
+    """Return the end of a command's output as one line, for an error message."""
+    return " ".join((process.stdout + process.stderr).split())[-_MAX_SUMMARY_CHARS:]
 
 
 def _get_size(file: IO[bytes]) -> int:

@@ -5,7 +5,7 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from webha_node.site import layout
-from webha_node.site.code_runner import run_site_code
+from webha_node.site.code_runner import run_site_code, summarize_output
 from webha_node.system.hints import TaskHint
 from webha_node.system.refusal import ChangeError, ChangeRefusedError
 from webha_node.web.account import Account, find_account
@@ -17,7 +17,6 @@ DRUSH_MISSING_MESSAGE = (
     "the site has no drush (vendor/bin/drush): add it where the site is built (composer require drush/drush), then "
     f"run {TaskHint('site')}"
 )
-MAX_ERROR_CHARS = 600  # how much of the end of drush's output is shown
 
 
 def find_drush(release_dir: Path) -> Path | None:
@@ -37,14 +36,7 @@ def build_drush_command(
     drush builds links from ``--uri``, which is set to ``host`` unless the arguments already include it.
     """
     uri = () if any(argument.startswith("--uri") for argument in arguments) else (f"--uri=http://{host}",)
-    return (
-        *account.run_owner_command,
-        *account.build_php_command(),
-        str(drush_path),
-        f"--root={root}",
-        *uri,
-        *arguments,
-    )
+    return account.build_owner_php_command(drush_path, f"--root={root}", *uri, *arguments)
 
 
 def run_drush(root: Path, host: str, arguments: Sequence[str]) -> int:
@@ -67,7 +59,4 @@ def run_updatedb(account: Account, drush_path: Path, root: Path, host: str, seco
     command = build_drush_command(account, drush_path, root, host, ("updatedb", "--yes", "--no-interaction"))
     process = run_site_code(command, seconds)
     if process.returncode != 0:
-        raise ChangeError(
-            f"drush updatedb ended with exit code {process.returncode}: "
-            f"{' '.join((process.stdout + process.stderr).split())[-MAX_ERROR_CHARS:]}"
-        )
+        raise ChangeError(f"drush updatedb ended with exit code {process.returncode}: {summarize_output(process)}")

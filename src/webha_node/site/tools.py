@@ -38,11 +38,10 @@ def build_command(site: Site, release: str | None, words: Sequence[str], url: st
     (program, *arguments), release_dir = words, layout.get_code_dir(Path(site.root), release)
     app, served_dir = layout.detect_app_and_served_dir(release_dir)
     account = find_account(site.root)
-    environment = {
-        "PATH": account.build_search_path(),
-        **({"TERM": os.environ["TERM"]} if "TERM" in os.environ else {}),
-    }
-    environment |= {"HOME": pwd.getpwnam(account.user).pw_dir, "USER": account.user, "LANG": "C.UTF-8"}
+    home = pwd.getpwnam(account.user).pw_dir
+    environment = {"PATH": account.build_search_path(), "HOME": home, "USER": account.user, "LANG": "C.UTF-8"}
+    if "TERM" in os.environ:
+        environment["TERM"] = os.environ["TERM"]
     argv = (*account.run_owner_command, *words)
     if program == "drush":
         if (drush := drush_runner.find_drush(release_dir)) is None:
@@ -52,13 +51,7 @@ def build_command(site: Site, release: str | None, words: Sequence[str], url: st
         script = str(release_dir / OWN_WP_CLI) if (release_dir / WP_CLI_BUNDLE).is_file() else wp_cli
         if not Path(script).is_file():
             raise ChangeRefusedError(f"wp-cli is neither in the site's code nor on this node: run {TaskHint('site')}")
-        argv = (
-            *account.run_owner_command,
-            *account.build_php_command(),
-            script,
-            f"--path={served_dir / app.core_dir}",
-            *arguments,
-        )
+        argv = account.build_owner_php_command(script, f"--path={served_dir / app.core_dir}", *arguments)
     elif program == "sql":
         login = ("--socket", str(SOCKET_PATH), "--user", site.user, "--database", site.database)
         argv = (*account.run_owner_command, "mariadb", *login, "--default-character-set=utf8mb4", *arguments)

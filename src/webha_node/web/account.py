@@ -52,6 +52,10 @@ class Account:
         """Return the words that run the site's PHP on this node, to follow those of a launcher."""
         return "env", f"PATH={self.build_search_path()}", "php", "-d", "memory_limit=512M"
 
+    def build_owner_php_command(self, script: str | Path, *arguments: str) -> tuple[str, ...]:
+        """Return the command that runs one of the owner's PHP tools, such as drush."""
+        return *self.run_owner_command, *self.build_php_command(), str(script), *arguments
+
     @property
     def slice(self) -> str:
         """The unit that limits all processes of the site. A dash would nest it."""
