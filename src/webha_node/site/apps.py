@@ -3,8 +3,9 @@
 The cluster needs to know nothing else about an application. A release's application is detected from its files.
 """
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field, replace
+from functools import cache
 from pathlib import Path
 
 SCRIPTS_DIR = "/usr/local/lib/webha"
@@ -180,24 +181,22 @@ def detect_app_from_paths(paths: Iterable[str], expected: App | None = None) -> 
     Return None if there is no index.php.
     """
     existing_paths = frozenset(paths)
-    for app in APPS.values():
-        if app.marker and app.marker not in existing_paths and app is not expected:
-            continue
-        for docroot in app.docroots:
-            if {join_docroot_path(docroot, "index.php"), join_docroot_path(docroot, app.sign)} <= existing_paths:
-                return app, docroot
-    return None
+    return _detect_app(lambda path: path in existing_paths, expected)
 
 
 def detect_app_in_directory(directory: Path, expected: App | None = None) -> tuple[App, str] | None:
     """Detect the application in a directory; return it with its served subdirectory, or None."""
-    marker_paths = {
-        join_docroot_path(docroot, name)
-        for app in APPS.values()
-        for docroot in app.docroots
-        for name in ("index.php", app.sign)
-    } | {app.marker for app in APPS.values() if app.marker}
-    return detect_app_from_paths((name for name in marker_paths if (directory / name).is_file()), expected)
+    return _detect_app(cache(lambda path: (directory / path).is_file()), expected)
+
+
+def _detect_app(has_file: Callable[[str], bool], expected: App | None) -> tuple[App, str] | None:
+    for app in APPS.values():
+        if app.marker and not has_file(app.marker) and app is not expected:
+            continue
+        for docroot in app.docroots:
+            if has_file(join_docroot_path(docroot, "index.php")) and has_file(join_docroot_path(docroot, app.sign)):
+                return app, docroot
+    return None
 
 
 def join_docroot_path(docroot: str, name: str) -> str:

@@ -113,7 +113,7 @@ def change_release(
 def _read_schemas(root: Path, previous: Journal | None) -> dict[str, int]:
     """Return the schema numbers of the stored releases. The current one gets a number if it has none yet."""
     known = previous.schemas if previous else {}
-    schemas = {name: number for name, number in known.items() if (root / layout.RELEASES_DIR / f"{name}.json").exists()}
+    schemas = {name: number for name, number in known.items() if layout.get_metadata_path(root, name).exists()}
     return {layout.get_current_release(root) or "": max(known.values(), default=0) + 1} | schemas
 
 

@@ -42,20 +42,13 @@ def repair_current_release(root: Path) -> Path | None:
 
     The site keeps running: each file is replaced by a rename. Raises LayoutError, TarError or OSError.
     """
-    release = layout.get_current_release(root) or ""
+    release, local_dir = layout.get_current_release(root) or "", layout.get_local_dir(root)
     set_aside_dir = get_site_path(SET_ASIDE_DIR / time.strftime("%Y%m%d-%H%M%S"), root)
-    with files.hold_local_lock(layout.get_local_dir(root) / ".lock"):
+    with files.hold_local_lock(local_dir / ".lock"):
         script = build_changed_files_script(str(root))
         listing = subprocess.run(("sh", "-c", script), capture_output=True, check=False).stdout
         changed = {Path(os.fsdecode(path)) for path in listing.split(b"\0") if path}
-        release_dir, entries = (
-            layout.get_local_dir(root) / release,
-            file_list.read_list(hard_links.get_local_list_path(root, release)),
-        )
-        for folder, original in writable.locate_originals(release_dir).items() if entries else ():
-            entries |= {
-                original + path.removeprefix(folder): entries[path] for path in entries if path.startswith(folder)
-            }
+        release_dir, entries = local_dir / release, _read_expected_entries(root, release)
         suspects = {path for path in changed if path.is_relative_to(release_dir)}
         in_release = {
             path for path in suspects if not file_list.is_intact(path, entries.get(str(path.relative_to(release_dir))))
@@ -70,9 +63,17 @@ def repair_current_release(root: Path) -> Path | None:
                 parent.rmdir()
         if release and suspects:
             files.sync_file_system(release_dir)
-            (layout.get_local_dir(root) / f"{release}.json").touch()
+            (local_dir / f"{release}.json").touch()
     web_server.reload_with_current_release(root)
     return set_aside_dir if set_aside_dir.exists() else None
+
+
+def _read_expected_entries(root: Path, release: str) -> file_list.FileList:
+    """Return the release's entries. Those that a writable folder has replaced are also listed where they are kept."""
+    entries = file_list.read_list(hard_links.get_local_list_path(root, release))
+    for folder, original in writable.locate_originals(layout.get_local_dir(root) / release).items() if entries else ():
+        entries |= {original + path.removeprefix(folder): entries[path] for path in entries if path.startswith(folder)}
+    return entries
 
 
 def _restore_files(root: Path, release: str, paths: set[Path], set_aside_dir: Path) -> set[Path]:

@@ -5,7 +5,7 @@ import shutil
 from pathlib import Path
 
 from webha_node.site import layout, own_settings
-from webha_node.site.apps import DRUPAL
+from webha_node.site.apps import DRUPAL, App
 from webha_node.web.account import find_account
 
 STAGING_DIR = ".webha-unpack"  # marks an activation in progress: files next to it are from an interrupted run
@@ -24,16 +24,14 @@ def activate_first_release(root: Path, release: str, without_settings: bool = Fa
     served_names, release_dir = layout.list_served_names(root, release), layout.get_release_dir(root, release)
     app = layout.detect_app(release_dir)
     shared_dir = root / app.shared
-    if not (root / STAGING_DIR).exists() and (
-        foreign_names := [entry.name for entry in root.iterdir() if not _is_allowed_on_empty_volume(entry)]
-    ):
-        raise layout.LayoutError(
-            f"new files appeared in {root} during this run: {', '.join(sorted(foreign_names)[:3])}"
-        )
+    if not (root / STAGING_DIR).exists():
+        foreign_names = sorted(entry.name for entry in root.iterdir() if not _is_allowed_on_empty_volume(entry))
+        if foreign_names:
+            raise layout.LayoutError(f"new files appeared in {root} during this run: {', '.join(foreign_names[:3])}")
     (root / STAGING_DIR).mkdir(exist_ok=True)
     for name in sorted(served_names):
         path = root / name
-        if os.path.lexists(path) and not _is_release_symlink(path):
+        if os.path.lexists(path) and not layout.is_release_symlink(path):
             raise layout.LayoutError(
                 f"{path} already exists and is not from this release of the site: move it away, then run this again"
             )
@@ -50,13 +48,7 @@ def activate_first_release(root: Path, release: str, without_settings: bool = Fa
             for path in own_settings.list_shared_files(partial_dir, app):
                 path.unlink()
                 left_out.append(str(shared_dir / path.relative_to(partial_dir)))
-        _grant_site_access(
-            [*partial_dir.glob("*/settings*.php")]
-            if app is DRUPAL
-            else [partial_dir / app.links[link] for link in app.own],
-            [*partial_dir.glob(UPLOAD_GLOBS[app.family])],
-            find_account(root).user,
-        )
+        _grant_site_access(partial_dir, app, find_account(root).user)
         partial_dir.chmod(0o755)
         partial_dir.rename(shared_dir)
     layout.switch_release(root, release)
@@ -64,16 +56,15 @@ def activate_first_release(root: Path, release: str, without_settings: bool = Fa
     return left_out
 
 
-def _is_release_symlink(path: Path) -> bool:
-    return path.is_symlink() and str(path.readlink()) == f"{layout.CURRENT_LINK}/{path.name}"
-
-
 def _is_allowed_on_empty_volume(path: Path) -> bool:
     """Return True if the path is lost+found or was created by this project."""
-    return path.name == "lost+found" or path.name.startswith(".webha-") or _is_release_symlink(path)
+    return path.name == "lost+found" or path.name.startswith(".webha-") or layout.is_release_symlink(path)
 
 
-def _grant_site_access(settings: list[Path], uploads: list[Path], owner: str) -> None:
+def _grant_site_access(shared_dir: Path, app: App, owner: str) -> None:
+    own_files = [shared_dir / app.links[link] for link in app.own]
+    settings = list(shared_dir.glob("*/settings*.php")) if app is DRUPAL else own_files
+    uploads = list(shared_dir.glob(UPLOAD_GLOBS[app.family]))
     for path in settings:
         if path.exists() and not path.is_symlink():
             shutil.chown(path, group=owner)

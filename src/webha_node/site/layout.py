@@ -78,6 +78,11 @@ def get_code_dir(root: Path, release: str | None) -> Path:
     return get_release_dir(root, release) if release else root
 
 
+def get_metadata_path(root: Path, release: str) -> Path:
+    """Return the path of a release's metadata on the volume."""
+    return root / RELEASES_DIR / f"{release}.json"
+
+
 def get_current_release(root: Path) -> str | None:
     """Return the name of the current release, or None if the volume has a flat layout or no code."""
     try:
@@ -99,22 +104,21 @@ def has_flat_layout(root: Path) -> bool:
     release = get_current_release(root)
     if release is None:
         return (root / "index.php").is_file()
-    return not (root / RELEASES_DIR / f"{release}.json").exists()
+    return not get_metadata_path(root, release).exists()
 
 
 def read_release_metadata(root: Path, release: str) -> dict[str, Any]:
     """Return a release's metadata from its JSON file on the volume."""
-    metadata = json.loads((root / RELEASES_DIR / f"{release}.json").read_text())
+    path = get_metadata_path(root, release)
+    metadata = json.loads(path.read_text())
     if not isinstance(metadata, dict):
-        raise LayoutError(
-            f"{root / RELEASES_DIR / release}.json does not describe a release of the site: expected a JSON object"
-        )
+        raise LayoutError(f"{path} does not describe a release of the site: expected a JSON object")
     return metadata
 
 
 def write_release_metadata(root: Path, release: str, metadata: dict[str, Any]) -> None:
     """Write a release's metadata to the volume, which is the last step of adding a release."""
-    write_atomically(root / RELEASES_DIR / f"{release}.json", json.dumps(metadata))
+    write_atomically(get_metadata_path(root, release), json.dumps(metadata))
 
 
 def link_shared_paths(root: Path, release: str) -> None:
@@ -170,13 +174,14 @@ def switch_release(root: Path, release: str) -> None:
             replace_symlink(root / name, f"{CURRENT_LINK}/{name}")
     replace_symlink(root / CURRENT_LINK, get_current_link_target(root, release))
     for path in list(root.iterdir()):
-        if (
-            path.name not in served_names
-            and path.is_symlink()
-            and str(path.readlink()) == f"{CURRENT_LINK}/{path.name}"
-        ):
+        if path.name not in served_names and is_release_symlink(path):
             path.unlink()
     write_atomically(root / RELEASE_MARKER_FILE, json.dumps(read_release_metadata(root, release)))
+
+
+def is_release_symlink(path: Path) -> bool:
+    """Return True if an entry at the top of the volume leads to the current release's entry of that name."""
+    return path.is_symlink() and str(path.readlink()) == f"{CURRENT_LINK}/{path.name}"
 
 
 def get_current_link_target(root: Path, release: str) -> str:
@@ -190,7 +195,6 @@ def replace_symlink(path: Path, link_target: str) -> None:
     new_link = path.with_name(
         f"{path.name}.webha-new" if path.name.startswith(".webha") else f".webha-link-{path.name}"
     )
-    if os.path.lexists(new_link):
-        new_link.unlink()
+    new_link.unlink(missing_ok=True)
     new_link.symlink_to(link_target)
     new_link.rename(path)

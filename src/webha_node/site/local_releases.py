@@ -17,14 +17,14 @@ import shutil
 import stat
 import subprocess
 import tempfile
-from collections.abc import Generator, Iterable
+import time
+from collections.abc import Generator, Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager, suppress
-from functools import partial
 from pathlib import Path
 from typing import IO, cast
 
-from webha_node.site import file_list, former_releases, hard_links, layout, progress
+from webha_node.site import file_list, former_releases, hard_links, layout
 from webha_node.site.file_list import FileList
 from webha_node.site.layout import LOCAL_SUFFIX, RELEASES_DIR, LayoutError
 from webha_node.system import files
@@ -33,6 +33,7 @@ from webha_node.system.hints import TaskHint
 
 PACK_COMMAND = ("tar", "--use-compress-program", "gzip -1", "-c", "-f")
 PROGRESS_FILE = Path("/run/webha/release.percent")  # exists while a release is being unpacked here
+_PROGRESS_INTERVAL_SECONDS = 2.0
 _CHUNK_BYTES = 1 << 20
 CHANGES_SUFFIX = ".changes.tar.gz"
 _MAX_CHANGED_SHARE = 0.2  # of the full archive's size; beyond it, a release gets a full archive of its own
@@ -92,18 +93,14 @@ def publish_to_volume(root: Path, release: str, known: FileList, base: str = "")
         leftover.unlink(missing_ok=True)
     if is_difference:
         entries |= changed
-        _pack(
-            root,
-            root / RELEASES_DIR / f"{release}{CHANGES_SUFFIX}",
-            [release, *(f"{release}/{path}" for path in changed)],
-        )
+        _pack(root, release, changed, root / RELEASES_DIR / f"{release}{CHANGES_SUFFIX}")
         archive.hardlink_to(get_archive_path(root, base))
     else:
         if base and shutil.disk_usage(root).free < 2 * get_archive_path(root, base).stat().st_size:
             raise NoSpaceError(
                 f"{root} has too little free space for a new archive of the release: free some, and run this again"
             )
-        _pack(root, archive, [release, *(f"{release}/{path}" for path in entries)])
+        _pack(root, release, entries, archive)
     encoded = file_list.encode_list(entries)
     for path in (get_list_path(root, release), hard_links.get_local_list_path(root, release)):
         path.touch(mode=0o600)
@@ -115,13 +112,15 @@ def publish_to_volume(root: Path, release: str, known: FileList, base: str = "")
     return digest
 
 
-def _pack(root: Path, archive: Path, paths: list[str]) -> None:
+def _pack(root: Path, release: str, paths: Iterable[str], archive: Path) -> None:
+    """Pack a local release's directory with only these of its entries."""
+    members = [release, *(f"{release}/{path}" for path in paths)]
     partial_path = archive.with_name(f".{archive.name}.part")
     partial_path.unlink(missing_ok=True)
     partial_path.touch(mode=0o600)
     command = (*PACK_COMMAND, partial_path, "-C", layout.get_local_dir(root), "--no-recursion", "--null", "-T", "-")
     try:
-        process = subprocess.run(command, input=os.fsencode("\0".join(paths)), capture_output=True, check=False)
+        process = subprocess.run(command, input=os.fsencode("\0".join(members)), capture_output=True, check=False)
         if process.returncode != 0:
             raise LayoutError(f"tar of a release failed: {process.stderr.decode(errors='replace').strip()}")
         files.rename_durably(partial_path, archive)
@@ -137,6 +136,12 @@ def needs_local_copy(root: Path, release: str | None) -> bool:
         and not is_on_local_disk(root, release)
         and get_archive_path(root, release).exists()
     )
+
+
+def fetch_if_missing(root: Path, release: str | None) -> None:
+    """Unpack a release onto the local disk if :func:`needs_local_copy` says so. Otherwise, this takes no lock."""
+    if release and needs_local_copy(root, release):
+        ensure_local_copy(root, release)
 
 
 def ensure_local_copy(root: Path, release: str) -> None:
@@ -249,15 +254,27 @@ def _extract_and_hash(file: Path, folder: Path) -> str:
     with file.open("rb") as archive, tempfile.TemporaryFile("w+", errors="replace") as errors:
         # If tar stops reading, its exit status says why.
         with suppress(BrokenPipeError), subprocess.Popen(command, stdin=subprocess.PIPE, stderr=errors) as tar:
-            for chunk in progress.track_read_progress(
-                iter(partial(archive.read, _CHUNK_BYTES), b""), archive, file, PROGRESS_FILE
-            ):
+            for chunk in _read_with_progress(archive, file.stat().st_size):
                 digest.update(chunk)
                 cast("IO[bytes]", tar.stdin).write(chunk)
         if tar.returncode != 0:
             errors.seek(0)
             raise LayoutError(f"tar could not unpack a release of the site: {errors.read().strip()}")
     return digest.hexdigest()
+
+
+def _read_with_progress(archive: IO[bytes], size: int) -> Iterator[bytes]:
+    """Yield the archive's content, and record what percentage has been read, for the control machine to display."""
+    next_write = 0.0
+    try:
+        while chunk := archive.read(_CHUNK_BYTES):
+            if time.monotonic() > next_write:
+                next_write = time.monotonic() + _PROGRESS_INTERVAL_SECONDS
+                with suppress(OSError):  # only for display
+                    PROGRESS_FILE.write_text(f"{archive.tell() * 100 // max(size, 1)}")
+            yield chunk
+    finally:
+        PROGRESS_FILE.unlink(missing_ok=True)
 
 
 def _mark_complete(root: Path, release: str, digest: str) -> None:

@@ -69,8 +69,7 @@ def list_identical_files(root: Path, other_root: Path) -> list[str]:
 def _read_site_settings(root: Path) -> dict[str, bytes]:
     release_dir = layout.get_code_dir(root, layout.get_current_release(root))
     try:
-        return read_shared_settings(root, layout.detect_app(release_dir)) | _read_files(
-            list_release_files(release_dir), release_dir
-        )
+        shared_settings = read_shared_settings(root, layout.detect_app(release_dir))
+        return shared_settings | _read_files(list_release_files(release_dir), release_dir)
     except layout.LayoutError:  # the site has no code yet
         return {}

@@ -17,9 +17,8 @@ def select_sample(links: Iterable[str]) -> list[str]:
     """Return a few of the links. Those that differ in their folder or parameter, and so in their template, go first."""
     by_kind: dict[str, list[str]] = {}
     for link in dict.fromkeys(links):
-        by_kind.setdefault(link.partition("=")[0] if "=" in link else link.rstrip("/").rpartition("/")[0], []).append(
-            link
-        )
+        kind = link.partition("=")[0] if "=" in link else link.rstrip("/").rpartition("/")[0]
+        by_kind.setdefault(kind, []).append(link)
     ranked = sorted((rank, link) for group in by_kind.values() for rank, link in enumerate(group))
     return [link for _, link in ranked[:MAX_LINKED_PAGES]]
 

@@ -15,10 +15,10 @@ import sys
 import tarfile
 import time
 from collections.abc import Callable, Generator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from functools import partial
 from pathlib import Path
-from typing import Any
+from typing import Any, BinaryIO
 
 from webha_node import protocol
 from webha_node.gluster import healing
@@ -42,11 +42,12 @@ from webha_node.site import (
 )
 from webha_node.site.application import RESTORE_PID_FILE, Application, UpdateCommands
 from webha_node.site.cleaning import processes, sessions
-from webha_node.site.journal import Journal
+from webha_node.site.journal import REASON_REQUESTED, Journal
 from webha_node.site.model import Site, select_site
 from webha_node.site.transfer import exporter, importer
 from webha_node.site.updates import checks, downloads
 from webha_node.sql import database
+from webha_node.system.commands import wait_until
 from webha_node.system.disk_space import refuse_if_disk_fills
 from webha_node.system.files import open_lock_file
 from webha_node.system.hints import OptionHint
@@ -85,19 +86,18 @@ def lock_releases(root: Path) -> Generator[None]:
     releases_dir = root / layout.RELEASES_DIR
     releases_dir.mkdir(mode=0o755, exist_ok=True)
     with open_lock_file(releases_dir / LOCK_FILE) as file:
-        deadline = time.monotonic() + LOCK_TIMEOUT_SECONDS
-        while True:
-            try:
-                fcntl.lockf(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
-                break
-            except BlockingIOError:
-                if time.monotonic() > deadline:
-                    raise ChangeRefusedError(
-                        "another run is still changing the site's release: look for the process 'node.pyz site' on "
-                        "the nodes"
-                    ) from None
-                time.sleep(0.5)
+        if not wait_until(lambda: _try_lock(file), LOCK_TIMEOUT_SECONDS, 0.5):
+            raise ChangeRefusedError(
+                "another run is still changing the site's release: look for the process 'node.pyz site' on the nodes"
+            )
         yield
+
+
+def _try_lock(file: BinaryIO) -> bool:
+    with suppress(BlockingIOError):
+        fcntl.lockf(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        return True
+    return False
 
 
 @refuse_if_disk_fills()
@@ -155,8 +155,7 @@ def recover_interrupted_change(application: Application, requested: bool = False
     entry = journal.read_entry(application.root)
     if entry is not None and entry.is_unfinished:
         for release in (entry.old, entry.new):  # the change may have been started on another node
-            if local_releases.needs_local_copy(application.root, release):
-                local_releases.ensure_local_copy(application.root, release)
+            local_releases.fetch_if_missing(application.root, release)
         print_change_result(application, change.revert_change(application, entry), requested)
     web_server.record_served_release(application.root)
 
@@ -166,16 +165,13 @@ def roll_back_release(application: Application, release: str, restore: bool, dum
     recover_interrupted_change(application)
     if layout.get_current_release(application.root) != release:
         writable.create_folders(application.root, release)
-        commands = UpdateCommands(dumps_database=dumps_database)
-        entry = (
-            change.roll_back_with_database(application, release)
-            if restore
-            else change.change_release(
-                application, release, release, print, journal.REASON_REQUESTED, commands=commands
-            )
-        )
+        if restore:
+            entry = change.roll_back_with_database(application, release)
+        else:
+            commands = UpdateCommands(dumps_database=dumps_database)
+            entry = change.change_release(application, release, release, print, REASON_REQUESTED, commands=commands)
         # Releases are pruned in the order of this time, so the rejected one goes first.
-        os.utime(application.root / layout.RELEASES_DIR / f"{release}.json")
+        os.utime(layout.get_metadata_path(application.root, release))
         print_change_result(application, entry, requested=restore)
     web_server.record_served_release(application.root)
 
@@ -193,16 +189,14 @@ def remove_local_copies(application: Application, releases: list[str]) -> None:
 def activate_first_release(application: Application, release: str, without_settings: bool = False) -> None:
     """Make an unpacked release the current one on a volume that has none yet, and print the files left out."""
     print("\n".join(first_release.activate_first_release(application.root, release, without_settings)))
-    web_server.reload_with_current_release(
-        application.root
-    )  # after a reset, PHP may still hold the previous site's code
+    # After a reset, PHP may still hold the previous site's code.
+    web_server.reload_with_current_release(application.root)
 
 
 def create_writable_folders(application: Application) -> None:
     """Create the current release's writable folders on the volume. Does nothing for code that is not a release."""
     if release := layout.get_current_release(application.root):
-        if local_releases.needs_local_copy(application.root, release):
-            local_releases.ensure_local_copy(application.root, release)
+        local_releases.fetch_if_missing(application.root, release)
         writable.create_folders(application.root, release)
         if not release.endswith(layout.LOCAL_SUFFIX):
             layout.switch_release(application.root, release)  # links the folders at the top of the docroot

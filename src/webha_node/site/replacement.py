@@ -27,9 +27,8 @@ class Replacement:
 
     @property
     def cause(self) -> str:
-        return (
-            f"{'an' if self.kind == IMPORT else 'a'} {self.kind} is running or was interrupted, so the site answers 503"
-        )
+        article = "an" if self.kind == IMPORT else "a"
+        return f"{article} {self.kind} is running or was interrupted, so the site answers 503"
 
     @property
     def remedy(self) -> str:

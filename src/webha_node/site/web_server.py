@@ -18,10 +18,8 @@ def follow_current_release(root: Path) -> None:
     Raises LayoutError or OSError.
     """
     release = layout.get_current_release(root)
-    if local_releases.needs_local_copy(root, release):
-        local_releases.ensure_local_copy(root, release or "")
-    served_file = get_site_path(SERVED_RELEASE_FILE, root)
-    if _is_recorded(served_file, release or ""):
+    local_releases.fetch_if_missing(root, release)
+    if _is_recorded(root, release or ""):
         webroot.update_document_root(root)
     else:
         reload_with_current_release(root)
@@ -29,12 +27,12 @@ def follow_current_release(root: Path) -> None:
 
 def is_serving_former_release(root: Path) -> bool:
     release = layout.get_current_release(root)
-    return release is not None and not _is_recorded(get_site_path(SERVED_RELEASE_FILE, root), release)
+    return release is not None and not _is_recorded(root, release)
 
 
-def _is_recorded(served_file: Path, release: str) -> bool:
+def _is_recorded(root: Path, release: str) -> bool:
     """Return True if PHP has no other release in its caches. An empty name means code at the top of the volume."""
-    return files.read_text_or_empty(served_file) == release
+    return files.read_text_or_empty(get_site_path(SERVED_RELEASE_FILE, root)) == release
 
 
 def reload_with_current_release(root: Path) -> None:

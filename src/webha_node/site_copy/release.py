@@ -59,8 +59,7 @@ def copy_release(source: Site, release: str, target: Site) -> str:
 
 def _list_checksums(root: Path, release: str) -> tuple[dict[str, str], dict[str, str]]:
     """Return the checksums of a release's code and of its settings files, without what the site's data replaces."""
-    if local_releases.needs_local_copy(root, release):
-        local_releases.ensure_local_copy(root, release)
+    local_releases.fetch_if_missing(root, release)
     release_dir = layout.get_release_dir(root, release)
     known = file_list.read_list(hard_links.get_local_list_path(root, release))
     code = {
