@@ -256,9 +256,7 @@ def import_database_or_uploads(
     """
     try:
         if what == "database":
-            importer.import_database(
-                application, application.site.database, Path(path), checksum, salts=salts, accepts_damage=accepts_damage
-            )
+            importer.import_database(application, Path(path), checksum, salts=salts, accepts_damage=accepts_damage)
             reopen_imported_site(application)
             verify_imported_front_page(application)
         else:

@@ -85,7 +85,6 @@ def _replace_data(
         local_settings.copy_charset(Path(source.root), root, app)
         importer.import_database(
             application,
-            target.database,
             area.dump_file,
             f"copy of {source.name}",
             rewrite_urls if app.family == apps.WORDPRESS.name else None,

@@ -41,7 +41,6 @@ def replace_data(site: Site, brick: LocalBrick, request: protocol.ReplaceData) -
             importer.begin_import(site.database)
             importer.import_database(
                 application,
-                site.database,
                 Path(request.dump),
                 request.checksum,
                 salts=request.salts,

@@ -117,10 +117,9 @@ def _is_script(path: Path) -> bool:
         folder = path.parent.stat()
         is_site_folder = folder.st_uid and stat.S_IMODE(folder.st_mode) != FENCE_MODE
         if os.fstat(file.fileno()).st_uid or is_site_folder:  # otherwise, the site cannot have written it
-            return bool(
-                _SCRIPT_NAME_PATTERN.search(path.name)
-                or _SCRIPT_START_PATTERN.search(file.read(_SEARCHED_BYTES) or b"")
-            )
+            if _SCRIPT_NAME_PATTERN.search(path.name):
+                return True
+            return bool(_SCRIPT_START_PATTERN.search(file.read(_SEARCHED_BYTES) or b""))
     return False
 
 

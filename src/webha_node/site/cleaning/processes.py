@@ -60,12 +60,10 @@ def stop_site(application: Application, label: str) -> None:
 
 def empty_folder(folder: Path) -> None:
     """Delete a folder's contents. find follows no link, and copes with any depth."""
-    if (
-        folder.is_dir()
-        and (
-            result := run("find", str(folder), "-ignore_readdir_race", "-mindepth", "1", "-delete", seconds=None)
-        ).returncode
-    ):
+    if not folder.is_dir():
+        return
+    result = run("find", str(folder), "-ignore_readdir_race", "-mindepth", "1", "-delete", seconds=None)
+    if result.returncode:
         raise ChangeError(f"{folder} could not be emptied: {result.stderr[-300:]}")
 
 

@@ -82,22 +82,11 @@ def _pack_code(root: Path, path: Path) -> None:
     _, served_dir = layout.detect_app_and_served_dir(release_dir)
     tar_path, served_prefix = path.with_suffix(""), str(Path("site", served_dir.relative_to(release_dir)))
     links = (*app.links, *writable.list_linked_folders(release_dir))
-    link_excludes = [f"--exclude={os.path.relpath(served_dir / link, release_dir.parent)}" for link in links]
-    release_paths = (f"{release_dir.name}/{entry}" for entry in _list_exportable_names(release_dir, app))
-    _run_tar(
-        "-c",
-        "-f",
-        str(tar_path),
-        *_build_tar_rename_option(release_dir.name, "site"),
-        *link_excludes,
-        "-C",
-        str(release_dir.parent),
-        *release_paths,
-        is_live=not str(release).endswith(layout.LOCAL_SUFFIX),
-    )
-    if release is not None and (
-        owner_names := [entry for entry in _list_exportable_names(root, app) if not (root / entry).is_symlink()]
-    ):
+    link_paths = [os.path.relpath(served_dir / link, release_dir) for link in links]
+    is_live = not str(release).endswith(layout.LOCAL_SUFFIX)
+    _append_to_tar(tar_path, release_dir, "site", _list_exportable_names(release_dir, app), link_paths, is_live=is_live)
+    owner_names = [name for name in _list_exportable_names(root, app) if not (root / name).is_symlink()]
+    if release is not None and owner_names:
         _append_to_tar(tar_path, root, served_prefix, owner_names)
     if app is apps.DRUPAL:  # Drupal's settings.php may be the owner's own file
         managed_settings = () if _is_foreign_settings_file(root / app.settings) else ("default/settings.php",)
@@ -116,22 +105,27 @@ def _pack_code(root: Path, path: Path) -> None:
 
 
 def _append_to_tar(
-    tar_path: Path, folder: Path, new_name: str, names: Sequence[str] = (), excluded: Sequence[str] = ()
+    tar_path: Path,
+    folder: Path,
+    new_name: str,
+    names: Sequence[str] = (),
+    excluded: Sequence[str] = (),
+    *,
+    is_live: bool = True,
 ) -> None:
-    """Add ``folder``, which may be a file, or only its entries ``names``, to the archive under ``new_name``."""
-    options = (
-        *_build_tar_rename_option(folder.name, new_name),
-        *(f"--exclude={folder.name}/{path}" for path in excluded),
-    )
+    """Add ``folder``, which may be a file, or only its entries ``names``, to the archive under ``new_name``.
+
+    The archive is created if it does not exist.
+    """
+    options = [_build_tar_rename_option(folder.name, new_name)]
+    options += [f"--exclude={folder.name}/{path}" for path in excluded]
     members = [f"{folder.name}/{name}" for name in names] or [folder.name]
-    _run_tar("-r", "-f", str(tar_path), *options, "-C", str(folder.parent), *members)
+    _run_tar("-r", "-f", str(tar_path), *options, "-C", str(folder.parent), *members, is_live=is_live)
 
 
 def _list_exportable_names(folder: Path, app: apps.App) -> list[str]:
-    names = sorted(entry.name for entry in folder.iterdir())
-    return [
-        name for name in names if not name.startswith(".webha-") and name not in (layout.BUNDLED_SHARED_DIR, app.shared)
-    ]
+    names = {entry.name for entry in folder.iterdir()} - {layout.BUNDLED_SHARED_DIR, app.shared}
+    return sorted(name for name in names if not name.startswith(".webha-"))
 
 
 def _is_foreign_settings_file(settings: Path) -> bool:
@@ -146,14 +140,14 @@ def _pack_uploads(path: Path, folder: Path, app: apps.App, count: int) -> None:
         members.flush()
         _run_tar(
             *("-c", "-v", "-I", "gzip -1", "-f", str(path), "--hard-dereference"),
-            *(*_build_tar_rename_option(folder.name, "files"), "-C", str(folder.parent), "--null", "-T", members.name),
+            *(_build_tar_rename_option(folder.name, "files"), "-C", str(folder.parent), "--null", "-T", members.name),
             on_line=lambda name: meter.advance(0 if name.endswith("/\n") else 1),
         )
 
 
-def _build_tar_rename_option(folder: str, new_name: str) -> tuple[str, ...]:
+def _build_tar_rename_option(folder: str, new_name: str) -> str:
     """Return the tar option that renames the top-level directory without changing symlink targets."""
-    return (f"--transform=flags=r;s,^{folder}\\(/\\|$\\),{new_name}\\1,",)
+    return f"--transform=flags=r;s,^{folder}\\(/\\|$\\),{new_name}\\1,"
 
 
 def _run_tar(*arguments: str, is_live: bool = True, on_line: Callable[[str], None] | None = None) -> None:

@@ -89,7 +89,6 @@ def begin_import(database_name: str) -> None:
 
 def import_database(
     application: Application,
-    database_name: str,
     path: Path,
     checksum: str,
     adapt: Callable[[], None] | None = None,
@@ -103,6 +102,7 @@ def import_database(
     database, and its views, triggers and routines later run with that account's privileges. ``adapt`` may change the
     data before the site's code works with it. ``salts`` are WordPress's on the old server. Raises ChangeError.
     """
+    database_name = application.site.database
     if _count_tables(database_name, INSTALL_MARKER_TABLE) > 0:
         raise ChangeRefusedError(
             f"the installation of a site into the database {database_name} has not finished: run {TaskHint('drupal')}"
@@ -242,11 +242,8 @@ def _is_settings_include(line: str) -> bool:
 
 def _count_tables(database_name: str, table: str = "") -> int:
     table_filter = f" AND table_name='{table}'" if table else ""
-    return int(
-        database.run_sql(
-            f"SELECT COUNT(*) FROM information_schema.tables WHERE table_schema='{database_name}'{table_filter}"
-        )
-    )
+    query = f"SELECT COUNT(*) FROM information_schema.tables WHERE table_schema='{database_name}'{table_filter}"
+    return int(database.run_sql(query))
 
 
 def detect_current_app(root: Path) -> apps.App:

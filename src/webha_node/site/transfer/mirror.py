@@ -46,9 +46,8 @@ def compute_listing_digest(listing: Mapping[str, str]) -> str:
 def _locate(root: Path, what: str) -> Path:
     if not what.startswith(FOLDER_PREFIX):
         return importer.get_uploads_dir(root, private=what == "private")
-    return root / writable.get_volume_path(
-        importer.detect_current_app(root), what.removeprefix(FOLDER_PREFIX), "public"
-    )
+    app = importer.detect_current_app(root)
+    return root / writable.get_volume_path(app, what.removeprefix(FOLDER_PREFIX), "public")
 
 
 def list_uploads(root: Path, brick: healing.LocalBrick, what: str) -> Listing:

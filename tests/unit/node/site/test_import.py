@@ -43,7 +43,7 @@ def import_dump(root: Path, tmp_path: Path, text: str | bytes, **options: bool) 
     dumps.convert_dump.cache_clear()
     (tmp_path / "d.sql").write_bytes(text.encode() if isinstance(text, str) else text)
     prepared = dumps.prepare_dump(tmp_path / "d.sql", tmp_path / "cache")
-    importer.import_database(FakeSite(root), "drupal", prepared.path, prepared.checksum, **options)
+    importer.import_database(FakeSite(root), prepared.path, prepared.checksum, **options)
 
 
 def run_sql_as_site(statement: str, password: str = PASSWORD) -> str:
@@ -264,7 +264,7 @@ def test_import_of_a_damaged_dump_leaves_no_temporary_password_on_the_database_a
     path = tmp_path / "d.sql.gz"
     path.write_bytes(gzip.compress(SHOP.encode())[:-12])
     with pytest.raises(ChangeError, match="it is damaged"):
-        importer.import_database(FakeSite(root), "drupal", path, "sha256:1")
+        importer.import_database(FakeSite(root), path, "sha256:1")
     assert server.run_query("SHOW CREATE USER web@localhost") == before
 
 

@@ -91,7 +91,7 @@ def write_dump(tmp_path: Path, *lines: bytes) -> Path:
 def import_dump(root: Path, path: Path, updates: int = 0) -> FakeSite:
     site = FakeSite(root, updates=updates)
     site.run_database_updates = lambda release: site.step(f"update {release}")
-    importer.import_database(site, "drupal", path, "sha256:1")
+    importer.import_database(site, path, "sha256:1")
     return site
 
 
