@@ -7,8 +7,7 @@ starts without the volume. The newer of the two copies replaces the other.
 
 import json
 import time
-from collections.abc import Generator
-from contextlib import contextmanager, suppress
+from contextlib import AbstractContextManager, suppress
 from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 
@@ -17,7 +16,6 @@ from webha_node.acme.bundle import Bundle, OpensslError, format_bundle, parse_bu
 from webha_node.acme.schedule import OrderState
 from webha_node.system import files, vip
 from webha_node.system.commands import run
-from webha_node.system.files import hold_local_lock
 from webha_node.system.hints import TaskHint
 from webha_node.web import apache
 
@@ -185,13 +183,11 @@ class CertificateManager:
         self._reloaded_for = current
 
 
-@contextmanager
-def _lock_certificate() -> Generator[None]:
+def _lock_certificate() -> AbstractContextManager[None]:
     """Keep the service and a forced renewal on this node from ordering at the same time."""
     path = LOCAL_BUNDLE_PATH.with_name("lock")
     path.parent.mkdir(mode=0o700, exist_ok=True)
-    with hold_local_lock(path):
-        yield
+    return files.hold_local_lock(path)
 
 
 def _write_private_file(path: Path, text: str) -> None:

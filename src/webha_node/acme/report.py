@@ -3,6 +3,7 @@
 import json
 import time
 from collections.abc import Sequence
+from contextlib import suppress
 from dataclasses import asdict, dataclass
 from pathlib import Path
 
@@ -48,12 +49,10 @@ def write_report(report: AcmeReport) -> None:
 
 def parse_report(text: str, now: float) -> AcmeReport:
     """Parse the report file; one that is missing, damaged or old is reported as a problem."""
-    try:
+    with suppress(ValueError, KeyError, TypeError):
         fields = json.loads(text)
         if now - fields["at"] <= MAX_AGE_SECONDS:
             return AcmeReport(fields["summary"], fields["problem"], fields["lifetime"])
-    except (ValueError, KeyError, TypeError):
-        pass
     return AcmeReport(problem="webha-acme is not running or hangs, so the certificate may not be renewed")
 
 

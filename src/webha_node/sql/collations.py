@@ -67,9 +67,7 @@ def make_collation_mapper(is_supported: Callable[[str], bool] = is_collation_sup
     @cache
     def map_collation(name: bytes) -> bytes:
         collation = name.decode().lower()
-        substitute = next(
-            (candidate for candidate in _list_candidate_collations(collation) if is_supported(candidate)), None
-        )
+        substitute = next(filter(is_supported, _list_candidate_collations(collation)), None)
         if substitute is None:
             raise DumpError(
                 f"MariaDB here has no collation {collation}, and none that sorts like it: "

@@ -2,7 +2,6 @@
 
 import gzip
 import subprocess
-import time
 from collections.abc import Callable, Generator, Iterable, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager, suppress
@@ -11,6 +10,7 @@ from typing import IO, NamedTuple
 
 from webha_node.sql.dump import DumpError
 from webha_node.sql.transactions import strip_transaction_starts
+from webha_node.system.commands import wait_until
 from webha_node.system.disk_space import require_free_space
 from webha_node.system.progress import ProgressMeter
 from webha_node.system.refusal import ChangeError
@@ -119,9 +119,9 @@ def pipe_dump_to_client(
         # With -B, the client first echoes the whole statement between two such lines.
         error_output = stderr_tail.result().decode("utf-8", "replace").rpartition("--------------")[2]
     exit_status = process.wait()
-    return problem or (
-        " ".join(error_output.split()) or f"{command[0]} ended with {exit_status}" if exit_status else ""
-    )
+    if problem or exit_status == 0:
+        return problem
+    return " ".join(error_output.split()) or f"{command[0]} ended with {exit_status}"
 
 
 # The same with ``LOAD_VARIABLES`` set meanwhile. All dumps, whatever their origin, enter the cluster through this.
@@ -145,17 +145,18 @@ def wait_for_open_connections(database: str) -> None:
 
     Connections opened later are ignored. Raises DatabaseError on timeout.
     """
-    connection_ids, deadline = (
-        set(run_sql(SITE_CONNECTIONS_QUERY.format(database)).split()),
-        time.monotonic() + OPEN_REQUESTS_TIMEOUT_SECONDS,
-    )
-    while remaining_ids := connection_ids & set(run_sql(SITE_CONNECTIONS_QUERY.format(database)).split()):
-        if time.monotonic() > deadline:
-            raise DatabaseError(
-                f"{len(remaining_ids)} earlier requests, or cron, still use the database {database} after "
-                f"{OPEN_REQUESTS_TIMEOUT_SECONDS:.0f} s: see SHOW PROCESSLIST, and try again when they have finished"
-            )
-        time.sleep(0.2)
+    query = SITE_CONNECTIONS_QUERY.format(database)
+    connection_ids = set(run_sql(query).split())
+
+    def have_finished() -> bool:
+        connection_ids.intersection_update(run_sql(query).split())
+        return not connection_ids
+
+    if not wait_until(have_finished, OPEN_REQUESTS_TIMEOUT_SECONDS, 0.2):
+        raise DatabaseError(
+            f"{len(connection_ids)} earlier requests, or cron, still use the database {database} after "
+            f"{OPEN_REQUESTS_TIMEOUT_SECONDS:.0f} s: see SHOW PROCESSLIST, and try again when they have finished"
+        )
 
 
 def drop_all_objects(database: str) -> None:

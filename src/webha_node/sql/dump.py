@@ -86,6 +86,11 @@ TABLE_NAME_PATTERN = re.compile(
 )
 # How most programs name the database in a comment: "-- Host: localhost    Database: shop".
 _DATABASE_COMMENT_PATTERN = re.compile(rb".*\b(?:Database|Schema)\s*[:-]\s*%s" % _NAME_REGEX, re.IGNORECASE)
+# Places of the source database's name: where it qualifies another name, where it is a table's name or alias (it follows
+# a word and qualifies nothing), and before the table in an INSERT or REPLACE.
+_QUALIFIER_TEMPLATE = rb"(?<![\w`.@$])%s\s*\.\s*(?=[`\w])"
+_TABLE_OR_ALIAS_TEMPLATE = rb"[\w`)]\s+%s(?![\w`'\"]|\s*\.)"
+_INSERT_QUALIFIER_TEMPLATE = rb"^(\s*(?:INSERT|REPLACE)(?:\s+\w+)*?\s+)%s\s*\.\s*"
 # Phpmyadmin holds phpMyAdmin's settings
 _SYSTEM_DATABASES = {
     b"mysql",
@@ -219,7 +224,8 @@ class _DumpRewriter:
         if self._source_database and (
             CREATE_TABLE_PATTERN.match(statement) or not self._is_database_name_ambiguous(statement)
         ):
-            statement = _replace_in_code(_compile_database_prefix_pattern(self._source_database), b"", statement)
+            qualifier = _compile_database_pattern(_QUALIFIER_TEMPLATE, self._source_database)
+            statement = _replace_in_code(qualifier, b"", statement)
         return io.BytesIO(statement).readlines()
 
     def _is_database_name_ambiguous(self, statement: bytes) -> bool:
@@ -228,7 +234,7 @@ class _DumpRewriter:
         The name may then qualify a column, and must not be removed.
         """
         code = re.sub(rb"%s|(`[^`]*`?)" % _STRING_OR_COMMENT_REGEX, rb"\1", statement)
-        is_alias = _compile_table_or_alias_pattern(self._source_database).search(code)
+        is_alias = _compile_database_pattern(_TABLE_OR_ALIAS_TEMPLATE, self._source_database).search(code)
         return self._source_database in self._tables or bool(is_alias)
 
     def _scan_comment_for_database(self, line: bytes) -> bytes:
@@ -269,9 +275,8 @@ class _DumpRewriter:
             )
 
     def _strip_database_from_insert(self, line: bytes) -> bytes:
-        match = self._source_database and _compile_insert_prefix_pattern(self._source_database).match(
-            line, 0, HEAD_BYTES
-        )
+        qualifier = _compile_database_pattern(_INSERT_QUALIFIER_TEMPLATE, self._source_database)
+        match = self._source_database and qualifier.match(line, 0, HEAD_BYTES)
         return b"".join((match[1], memoryview(line)[match.end() :])) if match else line
 
     def _rewrite_statement(self, statement: bytes) -> bytes:
@@ -286,27 +291,10 @@ class _DumpRewriter:
 
 
 @cache
-def _compile_database_prefix_pattern(database: bytes) -> re.Pattern[bytes]:
-    """Return a pattern that matches the database name qualifying another name."""
+def _compile_database_pattern(template: bytes, database: bytes) -> re.Pattern[bytes]:
+    """Return the pattern ``template`` with the database's name, quoted or not, in place of its ``%s``."""
     name = re.escape(database)
-    return re.compile(rb"(?<![\w`.@$])(?:`%s`|%s)\s*\.\s*(?=[`\w])" % (name, name), re.IGNORECASE)
-
-
-@cache
-def _compile_table_or_alias_pattern(database: bytes) -> re.Pattern[bytes]:
-    """Return a pattern that matches the database name where it is used as a table name or alias.
-
-    That is the case if it follows a word and does not qualify another name.
-    """
-    name = re.escape(database)
-    return re.compile(rb"[\w`)]\s+(?:`%s`|%s)(?![\w`'\"]|\s*\.)" % (name, name), re.IGNORECASE)
-
-
-@cache
-def _compile_insert_prefix_pattern(database: bytes) -> re.Pattern[bytes]:
-    """Return a pattern that matches the database name before the table in an INSERT or REPLACE."""
-    name = re.escape(database)
-    return re.compile(rb"^(\s*(?:INSERT|REPLACE)(?:\s+\w+)*?\s+)(?:`%s`|%s)\s*\.\s*" % (name, name), re.IGNORECASE)
+    return re.compile(template % (rb"(?:`%s`|%s)" % (name, name)), re.IGNORECASE)
 
 
 def _replace_in_code(

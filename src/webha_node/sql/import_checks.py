@@ -68,12 +68,10 @@ def find_view_and_trigger_problems(database_name: str, login: Login) -> list[str
     """
     views = [name for (name,) in decode_hex_rows(database.run_sql(_VIEWS_QUERY.format(database_name)))]
     triggers = decode_hex_rows(database.run_sql(_TRIGGERS_QUERY.format(database_name)))
-    tests = {f"the view {view} cannot be read": f"SELECT * FROM {quote_identifier(view)} LIMIT 0" for view in views} | {
-        f"a trigger of the table {table} fails ({event})": _TRIGGER_TEST_STATEMENTS[event].format(
-            quote_identifier(table), quote_identifier(column)
-        )
-        for table, event, column in triggers
-    }
+    tests = {f"the view {view} cannot be read": f"SELECT * FROM {quote_identifier(view)} LIMIT 0" for view in views}
+    for table, event, column in triggers:
+        statement = _TRIGGER_TEST_STATEMENTS[event].format(quote_identifier(table), quote_identifier(column))
+        tests[f"a trigger of the table {table} fails ({event})"] = statement
     tests = {text: test for text, test in tests.items() if test.isprintable()}  # errors are matched by line
     statements = [f"START TRANSACTION; {statement}; ROLLBACK;" for statement in tests.values()]
     _, errors = login.run_sql_despite_errors("\n".join(("SET SESSION sql_mode='';", *statements)), database_name)
@@ -82,17 +80,13 @@ def find_view_and_trigger_problems(database_name: str, login: Login) -> list[str
         for kind, number, line, message in _ERROR_PATTERN.findall(errors)
         if number in _BROKEN_OBJECT_ERRORS
     }
-    uses_other_database = any(message.split()[1] in ACCESS_DENIED_ERRORS for message in errors_by_line.values())
-    return (
-        _truncate_problem_list(
-            [
-                f"{description}: {errors_by_line[line]}"
-                for line, description in enumerate(tests, 2)
-                if line in errors_by_line
-            ]
-        )
-        + [OTHER_DATABASE_HINT] * uses_other_database
-    )
+    problems = [f"{text}: {errors_by_line[line]}" for line, text in enumerate(tests, 2) if line in errors_by_line]
+    messages = problems[:MAX_LISTED_PROBLEMS]
+    if len(problems) > MAX_LISTED_PROBLEMS:
+        messages.append(f"and {len(problems) - MAX_LISTED_PROBLEMS} more of this kind")
+    if any(error.split()[1] in ACCESS_DENIED_ERRORS for error in errors_by_line.values()):
+        messages.append(OTHER_DATABASE_HINT)
+    return messages
 
 
 def describe_changed_values(warnings: Iterable[bytes]) -> list[str]:
@@ -111,14 +105,6 @@ def describe_changed_values(warnings: Iterable[bytes]) -> list[str]:
                 "convert it from the code page in which it was saved (iconv -f CODE_PAGE -t UTF-8 OLD > NEW)"
             )
         ]
-    return (
-        [f"{count} values do not fit, and are changed. The first: {decode_for_display(first_warning)}"] if count else []
-    )
-
-
-def _truncate_problem_list(problems: list[str]) -> list[str]:
-    return (
-        [*problems[:MAX_LISTED_PROBLEMS], f"and {len(problems) - MAX_LISTED_PROBLEMS} more of this kind"]
-        if len(problems) > MAX_LISTED_PROBLEMS
-        else problems
-    )
+    if count:
+        return [f"{count} values do not fit, and are changed. The first: {decode_for_display(first_warning)}"]
+    return []

@@ -8,7 +8,7 @@ import os
 import re
 import shlex
 from collections.abc import Generator, Mapping
-from contextlib import contextmanager
+from contextlib import contextmanager, nullcontext
 from dataclasses import dataclass
 from pathlib import Path
 from tempfile import TemporaryDirectory
@@ -66,19 +66,12 @@ def reload_master(master: Master, *, is_serving: bool) -> None:
     check = run(master.program, "-t", seconds=_START_TIMEOUT_SECONDS)  # a reload would terminate the master
     if check.returncode != 0:
         raise ChangeError(f"{master.unit} rejects its settings: {' '.join(check.stderr.split())}")
-    if is_serving and master.read_pool():
-        with relieve_master(master):
-            _reload_when_idle(master)
-    else:
-        _reload_when_idle(master)
-
-
-def _reload_when_idle(master: Master) -> None:
-    wait_for_requests(master.unit, fpm.get_socket_path(master.label))
-    loaded_at = master.read_load_time()
-    run("systemctl", "reload", master.unit, seconds=_START_TIMEOUT_SECONDS)
-    if not wait_until(lambda: master.read_load_time() not in (None, loaded_at), _START_TIMEOUT_SECONDS, 0.05):
-        raise ChangeError(f"{master.unit} did not read its configuration: see journalctl -u {master.unit}")
+    with relieve_master(master) if is_serving and master.read_pool() else nullcontext():
+        wait_for_requests(master.unit, fpm.get_socket_path(master.label))
+        loaded_at = master.read_load_time()
+        run("systemctl", "reload", master.unit, seconds=_START_TIMEOUT_SECONDS)
+        if not wait_until(lambda: master.read_load_time() not in (None, loaded_at), _START_TIMEOUT_SECONDS, 0.05):
+            raise ChangeError(f"{master.unit} did not read its configuration: see journalctl -u {master.unit}")
 
 
 def wait_for_requests(unit: str, socket_path: str) -> None:
