@@ -67,11 +67,15 @@ def reload_master(master: Master, *, is_serving: bool) -> None:
     if check.returncode != 0:
         raise ChangeError(f"{master.unit} rejects its settings: {' '.join(check.stderr.split())}")
     with relieve_master(master) if is_serving and master.read_pool() else nullcontext():
-        wait_for_requests(master.unit, fpm.get_socket_path(master.label))
-        loaded_at = master.read_load_time()
-        run("systemctl", "reload", master.unit, seconds=_START_TIMEOUT_SECONDS)
-        if not wait_until(lambda: master.read_load_time() not in (None, loaded_at), _START_TIMEOUT_SECONDS, 0.05):
-            raise ChangeError(f"{master.unit} did not read its configuration: see journalctl -u {master.unit}")
+        _reload_when_idle(master)
+
+
+def _reload_when_idle(master: Master) -> None:
+    wait_for_requests(master.unit, fpm.get_socket_path(master.label))
+    loaded_at = master.read_load_time()
+    run("systemctl", "reload", master.unit, seconds=_START_TIMEOUT_SECONDS)
+    if not wait_until(lambda: master.read_load_time() not in (None, loaded_at), _START_TIMEOUT_SECONDS, 0.05):
+        raise ChangeError(f"{master.unit} did not read its configuration: see journalctl -u {master.unit}")
 
 
 def wait_for_requests(unit: str, socket_path: str) -> None:

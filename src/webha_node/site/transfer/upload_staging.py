@@ -81,10 +81,7 @@ def import_archive(
             archive, staging_dir, owner, links=False, file_count=file_count or 0, is_present=present.is_present
         )
         count = present.skipped_count + sum(len(names) for _, _, names in os.walk(staging_dir))
-        if file_count is not None and count != file_count:
-            raise ChangeError(
-                f"only {count} of {file_count} uploads arrived on the volume, so none was imported: run this again"
-            )
+        _require_all_files(count, file_count)
         unmoved_count, repaired_count = _move_into_place(staging_dir, uploads_dir, only_repairs)
     except (ChangeError, LayoutError, OSError) as error:
         if not isinstance(error, OSError) or error.errno in (errno.ENOSPC, errno.EDQUOT):
@@ -107,6 +104,13 @@ def _reject_site_links(*folders: Path) -> None:
     for folder in folders:
         if folder.is_symlink() and folder.lstat().st_uid != 0:
             raise ChangeRefusedError(f"{folder} is a symbolic link, which an import does not follow: remove it first")
+
+
+def _require_all_files(count: int, expected: int | None) -> None:
+    if expected is not None and count != expected:
+        raise ChangeError(
+            f"only {count} of {expected} uploads arrived on the volume, so none was imported: run this again"
+        )
 
 
 def _move_into_place(source_dir: Path, target_dir: Path, only_repairs: bool) -> tuple[int, int]:
