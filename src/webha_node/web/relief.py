@@ -8,7 +8,7 @@ import os
 import re
 import shlex
 from collections.abc import Generator, Mapping
-from contextlib import contextmanager
+from contextlib import contextmanager, nullcontext
 from dataclasses import dataclass
 from pathlib import Path
 from tempfile import TemporaryDirectory
@@ -66,10 +66,7 @@ def reload_master(master: Master, *, is_serving: bool) -> None:
     check = run(master.program, "-t", seconds=_START_TIMEOUT_SECONDS)  # a reload would terminate the master
     if check.returncode != 0:
         raise ChangeError(f"{master.unit} rejects its settings: {' '.join(check.stderr.split())}")
-    if is_serving and master.read_pool():
-        with relieve_master(master):
-            _reload_when_idle(master)
-    else:
+    with relieve_master(master) if is_serving and master.read_pool() else nullcontext():
         _reload_when_idle(master)
 
 
