@@ -30,11 +30,8 @@ class UnreadableFactError(FactProcessError):
 @contextmanager
 def set_fact_source(node: str, script: str) -> Iterator[None]:
     """Set the node and script that error messages name for facts parsed inside the block."""
-    token = _source.set((node, script))
-    try:
+    with _source.set((node, script)):
         yield
-    finally:
-        _source.reset(token)
 
 
 class Probe[T](FactBase[Any]):

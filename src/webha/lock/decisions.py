@@ -69,13 +69,8 @@ def group_lock_copies(locks: Mapping[str, Lock]) -> tuple[LockCopies, ...]:
 
 def summarize_lock_status(nodes: LockStatesByNode) -> ClusterLockStatus:
     """Combine the lock states of all nodes into one cluster-wide status."""
-    locks = {}
-    unknown = []
-    for name, lock_state in nodes.items():
-        if lock_state is None:
-            unknown.append(name)
-        elif lock_state.lock is not None:
-            locks[name] = lock_state.lock
+    locks = {name: lock_state.lock for name, lock_state in nodes.items() if lock_state and lock_state.lock}
+    unknown = [name for name, lock_state in nodes.items() if lock_state is None]
     return ClusterLockStatus(group_lock_copies(locks), tuple(unknown))
 
 
@@ -91,10 +86,8 @@ def find_lock_conflicts(nodes: LockStatesByNode, takeover: bool, now: float) -> 
         "and look at that file. The cause can also be an expired password, or a sudo that asks for one"
     )
     conflicts = [f"{name}: {unreadable_message}" for name in status.unknown]
-    for lock_copies in status.held:
-        if takeover or _has_ended(lock_copies.lock.run, free):
-            continue
-        conflicts.append(lock_copies.describe_conflict(now))
+    if not takeover:
+        conflicts += [copies.describe_conflict(now) for copies in status.held if not _has_ended(copies.lock.run, free)]
     return conflicts
 
 
@@ -119,12 +112,8 @@ def describe_lost_lock(run: LockHolder, name: str, lock_state: NodeLockState | N
 
 def merge_recent_entries(nodes: LockStatesByNode, count: int) -> tuple[JournalEntry, ...]:
     """Return the last ``count`` entries of all nodes' journals, one per run, with the newest last."""
-    entries_by_run = {}
-    for lock_state in nodes.values():
-        if lock_state is None or not lock_state.journal:
-            continue
-        for entry in lock_state.journal:
-            entries_by_run[entry.run.id] = entry
+    journals = [lock_state.journal for lock_state in nodes.values() if lock_state and lock_state.journal]
+    entries_by_run = {entry.run.id: entry for journal in journals for entry in journal}
     entries = sorted(entries_by_run.values(), key=lambda entry: (entry.until, entry.run.id))
     return tuple(entries[-count:])
 

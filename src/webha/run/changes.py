@@ -91,11 +91,10 @@ def _group_hosts_by_operation(
     state: State, started: StartedOperations, predicate: Callable[[OperationMeta], bool]
 ) -> dict[str, tuple[str, ...]]:
     """Map the name of each operation that matches ``predicate`` to its hosts, in start order."""
-    hosts_by_operation: dict[str, list[str]] = {}
+    hosts_by_operation: dict[str, set[str]] = {}
     for host, op_hash in started:
         if predicate(_get_operation_meta(state, host, op_hash)):
-            hosts = hosts_by_operation.setdefault(get_operation_name(state, op_hash), [])
-            hosts += [] if host.name in hosts else [host.name]
+            hosts_by_operation.setdefault(get_operation_name(state, op_hash), set()).add(host.name)
     return {name: tuple(sorted(hosts)) for name, hosts in hosts_by_operation.items()}
 
 

@@ -11,6 +11,7 @@ but does not acquire it.
 
 import random
 import time
+from collections.abc import Callable
 from itertools import count
 from typing import Any, cast
 
@@ -134,22 +135,20 @@ class DeployLock(BaseStateCallback):
 
     def require_lock_available(self) -> None:
         """Raise PyinfraError if another run holds the lock or a node does not answer."""
-        jobs = {
-            node.name: gevent.spawn(query_fact, node, LockAndJournal(), LOCK_TIMEOUT_SECONDS) for node in self.hosts
-        }
-        gevent.joinall(list(jobs.values()))
-        lock_states = {name: job.value for name, job in jobs.items()}
+        lock_states = self._call_for_each_node(lambda node: query_fact(node, LockAndJournal(), LOCK_TIMEOUT_SECONDS))
         refusals = decisions.find_lock_conflicts(lock_states, self.takeover, time.time())
         status = decisions.summarize_lock_status(lock_states)
         if refusals and not status.unknown:
             raise LockHeldError(refusals, status.held[0])
         if refusals:
             refuse_run(*refusals, *login_errors.get_advice(lock_states).values())
-        self.existing_locks = {
-            name: lock_state.lock
-            for name, lock_state in lock_states.items()
-            if lock_state is not None and lock_state.lock is not None
-        }
+        self.existing_locks = {name: copies.lock for copies in status.held for name in copies.nodes}
+
+    def _call_for_each_node[T](self, call: Callable[[Host], T]) -> dict[str, T | None]:
+        """Run ``call`` for all nodes in parallel. A node's result is None if its call raises an error."""
+        jobs = {node.name: gevent.spawn(call, node) for node in self.hosts}
+        gevent.joinall(list(jobs.values()))
+        return {name: job.value for name, job in jobs.items()}
 
     def acquire_or_verify(self, state: State, op_hash: str) -> None:
         """Acquire the lock before the first operation; before later ones, verify that it is still held."""
@@ -184,11 +183,10 @@ class DeployLock(BaseStateCallback):
             command = commands.build_acquire_command(self.run, self.existing_locks.get(node.name))
             try:
                 with fact_cache.read_only():  # no operation reads the lock, so cached facts stay valid
-                    answer = run_or_raise(node, command, LOCK_TIMEOUT_SECONDS, self.privileges[node.name]).split("\n")[
-                        -1
-                    ]
+                    output = run_or_raise(node, command, LOCK_TIMEOUT_SECONDS, self.privileges[node.name])
             except PyinfraError as error:
                 refuse_run(f"cannot create the cluster's lock on {error}")
+            answer = output.split("\n")[-1]
             if answer == commands.REPLY_NOT_ROOT:
                 if index == 0:
                     self.run = None
@@ -247,17 +245,15 @@ class DeployLock(BaseStateCallback):
             entry if entry.changed or entry.unfinished or entry.took else None,
             self.should_remove_journal and entry.result == "done",
         )
-        jobs = {
-            node.name: gevent.spawn(run_or_none, node, command, RELEASE_TIMEOUT_SECONDS, self.privileges[node.name])
-            for node in self.hosts
-        }
-        gevent.joinall(list(jobs.values()))
-        unresponsive = [name for name, job in jobs.items() if job.value is None]
+        replies = self._call_for_each_node(
+            lambda node: run_or_none(node, command, RELEASE_TIMEOUT_SECONDS, self.privileges[node.name])
+        )
+        unresponsive = [name for name, reply in replies.items() if reply is None]
         if entry.result != "done":
             self._report_lost_nodes(unresponsive)
-        still_locked = [name for name, job in jobs.items() if commands.REPLY_RELEASED not in (job.value or ())]
+        still_locked = [name for name, reply in replies.items() if commands.REPLY_RELEASED not in (reply or ())]
         if still_locked:
-            next_step = "removes it" if len(still_locked) < len(jobs) else "needs --data takeover=True"
+            next_step = "removes it" if len(still_locked) < len(replies) else "needs --data takeover=True"
             summary.add_final_note(
                 f"Cannot remove the cluster's lock on {', '.join(still_locked)}: the next run {next_step}."
             )
@@ -266,7 +262,7 @@ class DeployLock(BaseStateCallback):
 
 def _get_operation_privileges(state: State, host: Host, op_hash: str) -> dict[str, Any]:
     """Return the privilege arguments, such as ``_sudo``, that an operation has on ``host``."""
-    global_arguments = (
-        cast("dict[str, Any]", state.ops[host][op_hash].global_arguments) if op_hash in state.ops[host] else {}
-    )
+    if op_hash not in state.ops[host]:
+        return {}
+    global_arguments = cast("dict[str, Any]", state.ops[host][op_hash].global_arguments)
     return {key: global_arguments[key] for key in auth_argument_meta if key in global_arguments}

@@ -99,21 +99,15 @@ _is_read_only: ContextVar[bool] = ContextVar("read_only", default=False)
 @contextmanager
 def read_only() -> Iterator[None]:
     """Mark the commands sent inside the block as read-only, so that they do not clear the fact cache."""
-    token = _is_read_only.set(True)
-    try:
+    with _is_read_only.set(True):
         yield
-    finally:
-        _is_read_only.reset(token)
 
 
 @contextmanager
 def use_evaluation(evaluation: Evaluation) -> Iterator[Evaluation]:
     """Apply the cache rules of ``evaluation`` to the facts that are read inside the block."""
-    token = _current_evaluation.set(evaluation)
-    try:
+    with _current_evaluation.set(evaluation):
         yield evaluation
-    finally:
-        _current_evaluation.reset(token)
 
 
 def defer_output(callback: Callable[[], None]) -> bool:
@@ -195,9 +189,8 @@ class FactCache:
             return self._default_arguments[host.name]
         defaults = cast("Mapping[str, Any]", pop_global_arguments(host.state, host, {})[0])
         if host.state.current_stage >= StateStage.Execute and not host.current_deploy_kwargs:
-            self._default_arguments[host.name] = (
-                defaults  # cached only now, because deploy files may still change them earlier
-            )
+            # Cached only now, because deploy files may still change them earlier.
+            self._default_arguments[host.name] = defaults
         return defaults
 
     def send_and_invalidate[T](self, host: Host, original: Callable[..., T], *arguments: Any, **kwargs: Any) -> T:

@@ -17,6 +17,7 @@ from importlib import import_module
 from importlib.metadata import version
 from io import StringIO
 from pathlib import Path
+from traceback import walk_stack
 from types import FrameType, SimpleNamespace
 from typing import Any, NamedTuple, get_type_hints
 
@@ -284,12 +285,7 @@ class FrameLocation(NamedTuple):
 
 def get_stack() -> list[tuple[FrameType]]:
     """Return the caller's stack frames, innermost first, like ``inspect.stack()``."""
-    frame: FrameType | None = sys._getframe(1)
-    frames = []
-    while frame is not None:
-        frames.append((frame,))
-        frame = frame.f_back
-    return frames
+    return [(frame,) for frame, _ in walk_stack(sys._getframe(1))]
 
 
 def get_frame_location(frame: FrameType) -> FrameLocation:

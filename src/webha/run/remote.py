@@ -14,6 +14,7 @@ from pyinfra.api.arguments import CONNECTOR_ARGUMENT_KEYS, auth_argument_meta, p
 from pyinfra.api.command import FunctionCommand, StringCommand
 from pyinfra.api.exceptions import PyinfraError
 from pyinfra.api.host import Host
+from pyinfra.connectors.util import CommandOutput
 from pyinfra.context import host, inventory, state
 
 from webha.ground import probe, shell
@@ -31,20 +32,20 @@ from webha_node.system.sites import get_further_name
 _OUTPUT_MARKER = "@@webha-output"  # anything before it comes from the login shell, such as a greeting in .bashrc
 
 
-class CommandError(PyinfraError):
-    """The error of a command that ran on a node and failed. ``stdout`` is its whole output."""
-
-    def __init__(self, message: str, stdout: str) -> None:
-        super().__init__(message)
-        self.stdout = stdout
-
-
-class NodeRefusedError(PyinfraError):
-    """The error of a command that a check on the node stopped before it changed anything."""
+class _NodeError(PyinfraError):
+    """The error of a command on a node. ``stdout`` is its whole output."""
 
     def __init__(self, message: str, stdout: str = "") -> None:
         super().__init__(message)
         self.stdout = stdout
+
+
+class CommandError(_NodeError):
+    """The error of a command that ran on a node and failed."""
+
+
+class NodeRefusedError(_NodeError):
+    """The error of a command that a check on the node stopped before it changed anything."""
 
 
 def get_fact_from_hosts(fact: Any, names: Iterable[str], **arguments: Any) -> dict[str, Any]:
@@ -74,14 +75,10 @@ def read_secret_file(name: str, path: str) -> str:
 
     This is not a fact, because pyinfra prints the output of facts at high verbosity.
     """
-    node = inventory.get_host(name)
+    command = StringCommand(probe.build_script({"secret": f"base64 -w0 {quote(path)}"}))
+    send = _prepare_command(inventory.get_host(name), command, get_operation_privileges())
     with fact_cache.read_only():
-        _, output = node.run_shell_command(
-            StringCommand(probe.build_script({"secret": f"base64 -w0 {quote(path)}"})),
-            print_output=False,
-            print_input=False,
-            **(get_host_privileges(node) | get_operation_privileges()),
-        )
+        _, output = send()
     answer = probe.parse_answers(output.stdout_lines).get("secret")
     if answer is None or not answer.ok or not answer.text:
         raise PyinfraError(
@@ -97,9 +94,13 @@ def get_host_privileges(node: Host) -> dict[str, Any]:
     return {key: value for key, value in arguments.items() if key in CONNECTOR_ARGUMENT_KEYS}
 
 
-def _add_output_marker(command: StringCommand) -> StringCommand:
-    """Return a command that prints the output marker and then runs ``command``."""
-    return StringCommand("echo", f"{_OUTPUT_MARKER};", command, **command.connector_arguments)
+def _prepare_command(
+    node: Host, command: StringCommand, extra_privileges: Mapping[str, Any] | None
+) -> Callable[[], tuple[bool, CommandOutput]]:
+    """Return a function that runs ``command`` on ``node`` after the output marker, and prints nothing."""
+    arguments = get_host_privileges(node) | dict(extra_privileges or {}) | command.connector_arguments
+    marked = StringCommand("echo", f"{_OUTPUT_MARKER};", command, **command.connector_arguments)
+    return partial(node.run_shell_command, marked, print_output=False, print_input=False, **arguments)
 
 
 def run_or_none(
@@ -110,12 +111,10 @@ def run_or_none(
     A login banner is not part of the result. ``extra_privileges`` are added to the node's own. pyinfra itself would
     wait forever for a node that hangs, and would stop the run if a node fails.
     """
-    arguments = get_host_privileges(node) | dict(extra_privileges or {}) | command.connector_arguments
+    send = _prepare_command(node, command, extra_privileges)
     with gevent.Timeout(seconds, False):
         try:
-            _, output = node.run_shell_command(
-                _add_output_marker(command), print_output=False, print_input=False, **arguments
-            )
+            _, output = send()
         except PyinfraError, SSHException, OSError, EOFError:
             return None
         return list(dropwhile(lambda line: not line.endswith(_OUTPUT_MARKER), output.stdout_lines))[1:]
@@ -129,12 +128,10 @@ def run_or_raise(
 
     The error quotes the end of the command's output. ``extra_privileges`` are added to the node's own.
     """
-    arguments = get_host_privileges(node) | dict(extra_privileges or {}) | command.connector_arguments
+    send = _prepare_command(node, command, extra_privileges)
     try:
         with concurrency.limit_time(seconds):
-            succeeded, output = node.run_shell_command(
-                _add_output_marker(command), print_output=False, print_input=False, **arguments
-            )
+            succeeded, output = send()
     except (SSHException, OSError, EOFError) as error:
         raise PyinfraError(f"{node.name}: {error}") from error
     stdout = str(output.stdout).split(_OUTPUT_MARKER, 1)[-1].removeprefix("\n")
@@ -293,9 +290,5 @@ def query_fact[T](
     cache = fact_cache.get_cache(node)
     if cache is None or not fact.lasting:
         return fetch_value()
-    return cache.get_or_fetch(
-        fact_cache.build_fact_query(
-            node, type(fact), command, get_host_privileges(node) | dict(extra_privileges or {})
-        ),
-        fetch_value,
-    )
+    privileges = get_host_privileges(node) | dict(extra_privileges or {})
+    return cache.get_or_fetch(fact_cache.build_fact_query(node, type(fact), command, privileges), fetch_value)

@@ -49,7 +49,7 @@ def collect_from_nodes[T](fact: Probe[T], seconds: float, **arguments: Any) -> d
     did not answer within ``seconds``, or sent unexpected output. pyinfra's own ``get_fact`` would wait forever for a
     node that hangs, and would stop the run if a node fails.
     """
-    answers = _collect_answer(fact, "collect", seconds, arguments, set())
+    answers = _collect_answer(fact, "collect", seconds, arguments)
     if answers is None:
         return None
     outputs = _get_survey().raw_outputs.pop(type(fact), {})
@@ -75,13 +75,8 @@ def run_preflight_check[T](
     node while the run is prepared; the last call checks them all. Operations still read their facts again, because the
     state may change before they run.
     """
-    control_hosts = {other_host.name for other_host in inventory.get_active_hosts()} - {
-        other_host.name for other_host in get_cluster_hosts()
-    }
     with fact_cache.use_evaluation(fact_cache.Evaluation()) as evaluation:
-        answers = _collect_answer(
-            fact, f"preflight {arguments.get('root')}", FACT_TIMEOUT_SECONDS, arguments, control_hosts
-        )
+        answers = _collect_answer(fact, f"preflight {arguments.get('root')}", FACT_TIMEOUT_SECONDS, arguments)
     if evaluation.used_cache:
         _get_survey().facts_from_cache.add(type(fact))
     if answers is None or not (problems := find_problems(answers)):
@@ -99,9 +94,12 @@ def query_all_nodes[T](fact: Probe[T], **arguments: Any) -> dict[str, T | None]:
 
 
 def _collect_answer[T](
-    fact: Probe[T], purpose: str, seconds: float, arguments: dict[str, Any], excluded: set[str]
+    fact: Probe[T], purpose: str, seconds: float, arguments: dict[str, Any]
 ) -> dict[str, T | None] | None:
-    """Read ``fact`` on the current host; return all values once every host not ``excluded`` has called."""
+    """Read ``fact`` on the current host; return all values once every host has called.
+
+    A preflight check waits only for the nodes.
+    """
     names = [node.name for node in get_run_hosts()]
     answers = _get_survey().collected_answers.setdefault((type(fact), purpose), {})
     query = _query_with_retries if purpose == "collect" else query_fact
@@ -109,7 +107,9 @@ def _collect_answer[T](
     current_node = next((node for node in get_cluster_hosts() if node.name == host.name), None)
     answers[host.name] = query(current_node, fact, seconds, **arguments) if current_node is not None else None
     expected = {active_host.name for active_host in inventory.get_active_hosts() if state.is_host_in_limit(active_host)}
-    return {name: answers.get(name) for name in names} if set(answers) >= expected - excluded else None
+    if purpose != "collect":
+        expected &= {node.name for node in get_cluster_hosts()}
+    return {name: answers.get(name) for name in names} if set(answers) >= expected else None
 
 
 def _query_with_retries[T](node: Host, fact: Probe[T], seconds: float, **arguments: Any) -> T | None:

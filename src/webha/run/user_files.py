@@ -43,27 +43,26 @@ def describe_file_problem(path: Path) -> str:
         text = read_user_text(path)
     except ValueError as error:
         return str(error)
-    if _ANSIBLE_INVENTORY.search(text) and (path.suffix != ".py" or not _is_python(text)):
+    syntax_error = _describe_syntax_error(path, text)
+    if _ANSIBLE_INVENTORY.search(text) and (path.suffix != ".py" or syntax_error):
         return (
             f"{path} looks like an Ansible inventory, but pyinfra-webha needs its own, in Python. To create a folder "
             "with one, run webha init FOLDER --node NAME=ADDRESS, with --node for each machine"
         )
-    try:
-        compile(text, str(path), "exec")
-    except SyntaxError as error:
-        return f"{path}, line {error.lineno}: {error.msg}"
+    if syntax_error:
+        return syntax_error
     tree = ast.parse(text)
     return (
         _describe_colon(path, tree) or _describe_addition_to_default(path, tree) or _describe_unknown_name(path, tree)
     )
 
 
-def _is_python(text: str) -> bool:
+def _describe_syntax_error(path: Path, text: str) -> str:
     try:
-        ast.parse(text)
-    except SyntaxError:
-        return False
-    return True
+        compile(text, str(path), "exec")
+    except SyntaxError as error:
+        return f"{path}, line {error.lineno}: {error.msg}"
+    return ""
 
 
 def _describe_colon(path: Path, tree: ast.Module) -> str:
