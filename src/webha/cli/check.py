@@ -45,10 +45,9 @@ def check(
     values = {key: value for key, value in {**given, "site_source": source}.items() if value is not None}
     result = InputCheck(Settings(values), is_app_given="app" in values)
     result.check_inputs(database, files, private)
-    for title, lines in (("Found", result.found), ("Needs", result.needs), ("Note", result.notes)):
+    findings = {"Found": result.found, "Needs": result.needs, "Note": result.notes, "Refused": result.refusals}
+    for title, lines in findings.items():
         for line in lines:
             click.echo(f"{title}: {escape_text(line)}")
-    for line in result.refusals:
-        click.echo(f"Refused: {escape_text(line)}")
     click.echo("Fix that, and check again." if result.refusals else "Nothing would be refused. See docs/moving-in.md.")
     sys.exit(exit_codes.REFUSED if result.refusals else exit_codes.SUCCESS)

@@ -22,10 +22,7 @@ Completion: eval "$(_WEBHA_COMPLETE=bash_source webha)"; also zsh_source, fish_s
 
 def list_sections() -> dict[str, list[str]]:
     """Return the names of the commands under each heading of the help."""
-    sections = {"Folder": ["check", "init", "pull", "refresh", "settings"]}
-    sections |= {title: [task.name for task in commands] for title, commands in task_commands.SECTIONS.items()}
-    sections["Tools"] = [command.name or "" for command in console.COMMANDS]
-    return sections
+    return {title: [command.name or "" for command in commands] for title, commands in _SECTIONS.items()}
 
 
 class SectionedGroup(click.Group):
@@ -84,12 +81,11 @@ def _format_paragraph(text: str) -> str:
     return textwrap.fill(text, 100, initial_indent="    ", subsequent_indent="    ")
 
 
-cli.add_command(check.check)
-cli.add_command(project.init)
-cli.add_command(pull.pull)
-cli.add_command(project.refresh)
-for _commands in task_commands.SECTIONS.values():
-    for _task in _commands:
-        cli.add_command(tasks.build_command(_task))
-for _command in console.COMMANDS:
-    cli.add_command(_command)
+_SECTIONS: dict[str, list[click.Command]] = {
+    "Folder": [check.check, project.init, pull.pull, project.refresh, settings],
+    **{title: list(map(tasks.build_command, commands)) for title, commands in task_commands.SECTIONS.items()},
+    "Tools": list(console.COMMANDS),
+}
+for _commands in _SECTIONS.values():
+    for _command in _commands:
+        cli.add_command(_command)

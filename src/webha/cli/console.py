@@ -18,6 +18,7 @@ from webha_node.system import hints, task_commands
 lazy from webha.console.points import format_restore_points
 
 _PASS_ARGUMENTS = {"ignore_unknown_options": True, "allow_interspersed_args": False, "help_option_names": ["--help"]}
+_WORDS = click.Argument(["words"], metavar="[ARGUMENT]...", nargs=-1, type=click.UNPROCESSED)
 _TOOL_HELP = """
 
 The arguments, the streams and the exit code are the program's own. Put --site, --data and --inventory first."""
@@ -87,64 +88,52 @@ def _show_points(site: str | None, as_json: bool, **values: Any) -> None:
 def _build_command(
     name: str, callback: Callable[..., None], description: str, example: str, *parameters: click.Parameter
 ) -> click.Command:
-    passes_arguments = name != "logs"
-    words = [click.Argument(["words"], metavar="[ARGUMENT]...", nargs=-1, type=click.UNPROCESSED)] * passes_arguments
-    site_help = (
-        "The site, if there are several." if passes_arguments else "Show only this site's web, php and cron logs."
-    )
-    site = [click.Option(["--site"], metavar="NAME", help=site_help)] * (name != "ssh")
     return click.Command(
         name,
         callback=callback,
-        params=[*words, *site, *parameters, options.build_data_option(), options.build_inventory_option()],
+        params=[*parameters, options.build_data_option(), options.build_inventory_option()],
         help=description,
         short_help=description.partition("\n")[0],
         epilog=f"\b\nExample:  webha {name} {example}",
-        context_settings=_PASS_ARGUMENTS if passes_arguments else {},
+        context_settings=_PASS_ARGUMENTS if _WORDS in parameters else {},
     )
 
 
-_POINTS_COMMAND = click.Command(
-    "points",
-    callback=_show_points,
-    params=[
-        click.Option(["--site"], metavar="NAME", help="Show only this site's restore points."),
-        click.Option(["--json", "as_json"], is_flag=True, help="Print JSON; docs/backup.md describes the fields."),
-        options.build_data_option(),
-        options.build_inventory_option(),
-    ],
-    help="List the restore points of every site in the backup repository.\n\nIt changes nothing, and needs one node.",
-    short_help="List the restore points.",
-    epilog="\b\nExample:  webha points --site main",
-)
+def _build_site_option(description: str = "The site, if there are several.") -> click.Option:
+    return click.Option(["--site"], metavar="NAME", help=description)
+
+
+def _build_tool_command(name: str, summary: str, example: str) -> click.Command:
+    return _build_command(name, partial(_run_tool, name), summary + _TOOL_HELP, example, _WORDS, _build_site_option())
+
+
 COMMANDS = (
     _build_command(
         "drush",
         _run_drush,
         f"Run the site's Drush on the active node.{_TOOL_HELP}",
         "cache:rebuild",
+        _WORDS,
+        _build_site_option(),
         click.Option(["-y", "--yes"], is_flag=True, hidden=True),
         click.Option(["-v", "--verbose"], count=True, hidden=True),
     ),
-    _build_command("wp", partial(_run_tool, "wp"), f"Run wp-cli on the active node.{_TOOL_HELP}", "plugin list"),
-    _build_command(
-        "sql",
-        partial(_run_tool, "sql"),
-        f"Run the mariadb client on the site's database.{_TOOL_HELP}",
-        '-e "SHOW TABLES"',
-    ),
+    _build_tool_command("wp", "Run wp-cli on the active node.", "plugin list"),
+    _build_tool_command("sql", "Run the mariadb client on the site's database.", '-e "SHOW TABLES"'),
     _build_command(
         "ssh",
         _run_shell,
         "Open a root shell on a node, or run a command there.\n\n"
         "The first argument may name the node; the default is the active one. The exit code is the command's.",
         "web2 df -h",
+        _WORDS,
     ),
     _build_command(
         "logs",
         _show_logs,
         "Show the logs of all nodes, merged by time.\n\nTimes are in this machine's time zone.",
         "php --since 2h",
+        _build_site_option("Show only this site's web, php and cron logs."),
         click.Argument(["kinds"], type=click.Choice(KINDS), nargs=-1, required=True),
         click.Option(
             ["--since"], metavar="TIME", help="An age such as 2h, or a time. The default is 1h, or 1m with --follow."
@@ -152,5 +141,12 @@ COMMANDS = (
         click.Option(["-f", "--follow"], is_flag=True, help="Keep showing new entries."),
         click.Option(["--node"], multiple=True, metavar="NAME", help="Show only this node's logs."),
     ),
-    _POINTS_COMMAND,
+    _build_command(
+        "points",
+        _show_points,
+        "List the restore points.\n\nIt covers all sites in the repository, changes nothing, and needs one node.",
+        "--site main",
+        _build_site_option("Show only this site's restore points."),
+        click.Option(["--json", "as_json"], is_flag=True, help="Print JSON; docs/backup.md describes the fields."),
+    ),
 )

@@ -83,13 +83,28 @@ def parse_ssh_user(text: str) -> str:
     return text
 
 
-def make_callback(parse: Callable[[str], Any]) -> Callable[[click.Context, click.Parameter, Any], Any]:
-    """Return a click callback that parses an option's value, or each value of a repeated option."""
+def build_parsed_option(
+    names: list[str], metavar: str, parse: Callable[[str], Any], description: str, *, multiple: bool = False
+) -> click.Option:
+    """Return an option whose value, or each of whose values, goes through ``parse``."""
 
     def parse_value(_context: click.Context, _parameter: click.Parameter, value: Any) -> Any:
-        return list(map(parse, value)) if isinstance(value, tuple) else None if value is None else parse(value)
+        return list(map(parse, value)) if multiple else None if value is None else parse(value)
 
-    return parse_value
+    return click.Option(names, multiple=multiple, metavar=metavar, callback=parse_value, help=description)
+
+
+def build_node_option(description: str) -> click.Option:
+    return build_parsed_option(["--node", "nodes"], NODE_FORMAT, parse_node, description, multiple=True)
+
+
+def build_vip_option(description: str) -> click.Option:
+    return build_parsed_option(["--vip"], "ADDRESS", parse_vip, description)
+
+
+def build_ssh_user_option() -> click.Option:
+    description = "The account for SSH; root by default. Any other needs sudo without a password."
+    return build_parsed_option(["--ssh-user"], "NAME", parse_ssh_user, description)
 
 
 @click.command(
@@ -97,31 +112,15 @@ def make_callback(parse: Callable[[str], Any]) -> Callable[[click.Context, click
     epilog=_INIT_EXAMPLE,
     params=[
         click.Argument(["directory"], type=click.Path(path_type=Path)),
-        click.Option(
-            ["--node", "nodes"],
-            multiple=True,
-            metavar=NODE_FORMAT,
-            callback=make_callback(parse_node),
-            help="A machine; give three or more. Add SSH_HOST if you reach it at another address than the nodes do.",
+        build_node_option(
+            "A machine; give three or more. Add SSH_HOST if you reach it at another address than the nodes do."
         ),
-        click.Option(
-            ["--vip"],
-            metavar="ADDRESS",
-            callback=make_callback(parse_vip),
-            help=f"The virtual IP: a free address in the nodes' subnet, or '{NO_VIP}' behind a load balancer.",
-        ),
+        build_vip_option(f"The virtual IP: a free address in the nodes' subnet, or '{NO_VIP}' behind a load balancer."),
         options.build_setting_option("vip_netmask", "LENGTH"),
-        click.Option(
-            ["--server-name"], metavar="NAME", callback=make_callback(_parse_server_name), help="The site's host name."
-        ),
+        build_parsed_option(["--server-name"], "NAME", _parse_server_name, "The site's host name."),
         options.build_setting_option("cluster_name", "NAME"),
         options.build_setting_option("app", "APP"),
-        click.Option(
-            ["--ssh-user"],
-            metavar="NAME",
-            callback=make_callback(parse_ssh_user),
-            help="The account for SSH; root by default. Any other needs sudo without a password.",
-        ),
+        build_ssh_user_option(),
     ],
 )
 def init(directory: Path, nodes: list[InventoryEntry], ssh_user: str | None, **given: str | None) -> None:

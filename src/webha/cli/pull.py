@@ -48,34 +48,15 @@ def _parse_host(text: str) -> _Host:
     epilog=_EXAMPLE,
     params=[
         click.Argument(["directory"], type=click.Path(file_okay=False, path_type=Path), default="."),
-        click.Option(
-            ["--from", "host"],
-            metavar=_HOST_FORMAT,
-            callback=project.make_callback(_parse_host),
-            help="Any running node.",
-        ),
+        project.build_parsed_option(["--from", "host"], _HOST_FORMAT, _parse_host, "Any running node."),
         options.build_setting_option("backup_target", "TARGET", "The backup repository, if all nodes are lost."),
-        click.Option(
-            ["--node", "nodes"],
-            multiple=True,
-            metavar=project.NODE_FORMAT,
-            callback=project.make_callback(project.parse_node),
-            help="With --backup-target: a new machine; give three or more. restic is installed on the first.",
+        project.build_node_option(
+            "With --backup-target: a new machine; give three or more. restic is installed on the first."
         ),
-        click.Option(
-            ["--vip"],
-            metavar="ADDRESS",
-            callback=project.make_callback(project.parse_vip),
-            help="With --backup-target: the virtual IP, if the new machines need another one.",
-        ),
+        project.build_vip_option("With --backup-target: the virtual IP, if the new machines need another one."),
         options.build_setting_option("backup_host_key", "KEY"),
         options.build_setting_option("cluster_name", "NAME", "The cluster, if the repository has several."),
-        click.Option(
-            ["--ssh-user"],
-            metavar="NAME",
-            callback=project.make_callback(project.parse_ssh_user),
-            help="The account for SSH; root by default. Any other needs sudo without a password.",
-        ),
+        project.build_ssh_user_option(),
         click.Option(["-y", "--yes"], is_flag=True, help="Accept the fetched commands, hosts, URLs and paths unseen."),
         options.build_inventory_option(),
     ],
