@@ -66,9 +66,8 @@ def store_secrets(live: LiveSecrets, settings: Settings, record: Record | None =
 def list_unavailable_secrets(live: LiveSecrets, settings: Settings) -> list[str]:
     """Return advice on each secret that neither the folder nor the nodes have."""
     advice = []
-    if secret_check.select_issued_certificates(live, settings.cluster_name) and not credentials.find_secret(
-        keys.CA_FILE
-    ):
+    issued = secret_check.select_issued_certificates(live, settings.cluster_name)
+    if issued and not credentials.find_secret(keys.CA_FILE):
         advice.append(
             "The CA's key is never on the nodes. Get secrets/ca.pem from a colleague, or create a new CA with "
             "webha rotate --part ca. Until then, this folder cannot add a host name or renew a certificate."

@@ -11,7 +11,7 @@ from webha.deployment.decisions import Comparison
 from webha.deployment.node_files import NodeDeployment
 from webha.run import arguments, context
 from webha.run.pyinfra_patches import get_cli_parameter
-from webha.run.refusal import refuse_run
+from webha.run.refusal import format_refusal, refuse_run
 from webha.settings.commands import UPDATE_KEYS
 from webha.settings.further_sites import ALL_SITES
 from webha.settings.tables import SOURCE_KEYS
@@ -45,11 +45,10 @@ def review_deploy(comparison: Comparison) -> list[str]:
     if any(flat.has_key(path, SOURCE_KEYS) for path in paths) and "drupal" in steps:
         logger.info(f"A site that has code keeps it. Its source and commands take effect with {TaskHint('site')}.")
     if risks.keys() - list_confirmed_names():
+        reasons = decisions.describe_risks(risks)
         if not get_cli_parameter("dry"):
-            refuse_run(*decisions.describe_risks(risks))
-        logger.warning(
-            "%s", "\n    ".join(["Without --dry, this run would be refused:", *decisions.describe_risks(risks)])
-        )
+            refuse_run(*reasons)
+        logger.warning("%s", format_refusal(*reasons, heading="Without --dry, this run would be refused:"))
     return paths
 
 

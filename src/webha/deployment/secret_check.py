@@ -1,7 +1,7 @@
 """Compare the folder's secrets with those that the nodes use."""
 
 import re
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import dataclass
 from enum import StrEnum, auto
 
@@ -142,10 +142,8 @@ def _compare_ca(live: LiveSecrets, cluster: str) -> State | None:
     ca_pair = _read_file(keys.CA_FILE)
     if not pairs or (ca_pair and _parse_pair(ca_pair) is None):  # the step that signs explains a damaged file
         return None
-    own_cas = [
-        ca_pair or _read_file(keys.CA_CERTIFICATE_FILE),
-        *map(_read_file, (keys.NEXT_CA_FILE, keys.FORMER_CA_FILE)),
-    ]
+    own_ca = ca_pair or _read_file(keys.CA_CERTIFICATE_FILE)
+    own_cas = [own_ca, _read_file(keys.NEXT_CA_FILE), _read_file(keys.FORMER_CA_FILE)]
     if any(certificates.is_issued_by_any(pair, "\n".join(own_cas)) for pair in pairs):
         return None
     if not ca_pair and pairs == [_read_file(keys.SITE_FILE)]:  # without TLS between them, the nodes have no ca.crt
@@ -197,15 +195,12 @@ def _parse_pair(pair: str) -> certificates.Certificate | None:
         return None
 
 
-def describe_differences(differences: Iterable[Difference]) -> list[str]:
+def describe_differences(differences: Collection[Difference]) -> list[str]:
     """Return the lines of the refusal to replace the secrets in use."""
-    names: dict[State, list[str]] = {State.MISSING: [], State.OUTDATED: []}
-    for difference in differences:
-        names[difference.state].append(difference.name)
     lines = []
-    if missing := names[State.MISSING]:
+    if missing := [difference.name for difference in differences if difference.state == State.MISSING]:
         lines.append(f"the nodes use secrets that this folder lacks: {', '.join(missing)}")
-    if outdated := names[State.OUTDATED]:
+    if outdated := [difference.name for difference in differences if difference.state == State.OUTDATED]:
         lines.append(f"these secrets of this folder are not the ones that the nodes use: {', '.join(outdated)}")
     lines.append("Get the current secrets/, or fetch them from the nodes with webha pull (docs/team.md).")
     if outdated and keys.CA_FILE not in outdated:

@@ -138,16 +138,11 @@ def list_project_files(directory: Path) -> list[str]:
 
 def require_no_project(directory: Path) -> None:
     """Raise FileExistsError if ``directory`` has one of the files of a project folder."""
-    existing = list_project_files(directory)
-    if existing and not {"inventory.py", "deploy.py"} & set(existing):
-        raise FileExistsError(
-            f"{directory} has {', '.join(existing[:3])} already: nothing was written. Rename that, or name a new folder"
-        )
-    if existing:
-        raise FileExistsError(
-            f"{directory} has {', '.join(existing[:3])} already: nothing was written. "
-            "Name a new folder, or run 'webha refresh' to update this one"
-        )
+    if existing := list_project_files(directory):
+        advice = "Rename that, or name a new folder"
+        if {"inventory.py", "deploy.py"} & set(existing):
+            advice = "Name a new folder, or run 'webha refresh' to update this one"
+        raise FileExistsError(f"{directory} has {', '.join(existing[:3])} already: nothing was written. {advice}")
 
 
 def complete_gitignore(directory: Path) -> bool:

@@ -349,13 +349,10 @@ def restore_raw_text(key: str, value: Any, raw_values: Mapping[str, str]) -> Any
     """
     if key not in raw_values or isinstance(value, str):
         return value
-    if _ALL_VALIDATORS[key] is ANY_VALUE_VALIDATOR:  # a task option that holds a name or a path
-        return raw_values[key] if isinstance(value, (int, float)) else value
-    return (
-        raw_values[key]
-        if not _ALL_VALIDATORS[key].fits(value) and _ALL_VALIDATORS[key].fits(raw_values[key])
-        else value
-    )
+    validator, text = _ALL_VALIDATORS[key], raw_values[key]
+    if validator is ANY_VALUE_VALIDATOR:  # a task option that holds a name or a path
+        return text if isinstance(value, (int, float)) else value
+    return text if not validator.fits(value) and validator.fits(text) else value
 
 
 def find_unknown_key_problems(command_line_keys: Iterable[str], inventory_keys: Iterable[str] = ()) -> list[str]:
@@ -367,19 +364,19 @@ def find_unknown_key_problems(command_line_keys: Iterable[str], inventory_keys: 
     """
     user_keys = set(inventory_keys)
     known = {*VALIDATORS, *RETIRED_SETTINGS, *TASK_OPTION_NAMES, "address", *ConnectorData.__annotations__, *user_keys}
-    problems = []
-    for key in command_line_keys:
-        if key not in known and not key.startswith("_"):
-            suggestions = get_close_matches(key, (*VALIDATORS, *TASK_OPTION_NAMES), 1)
-            problems.append(
-                f"{key}: no such setting"
-                + (f", did you mean {suggestions[0]}?" if suggestions else "; docs/data.md names them all")
-            )
+    unknown = [key for key in command_line_keys if key not in known and not key.startswith("_")]
+    problems = [_describe_unknown_key(key, (*VALIDATORS, *TASK_OPTION_NAMES)) for key in unknown]
     for key in sorted(user_keys - set(VALIDATORS) - set(RETIRED_SETTINGS) - set(TASK_OPTION_NAMES)):
         suggestions = get_close_matches(key, VALIDATORS, 1, 0.85)
         if suggestions and suggestions[0] not in user_keys:
             problems.append(f"{key}: no such setting, did you mean {suggestions[0]}?")
     return problems
+
+
+def _describe_unknown_key(key: str, known: Iterable[str]) -> str:
+    if suggestions := get_close_matches(key, known, 1):
+        return f"{key}: no such setting, did you mean {suggestions[0]}?"
+    return f"{key}: no such setting; docs/data.md names them all"
 
 
 def find_invalid_value_problems(data: Mapping[str, Any], raw_values: Mapping[str, str] | None = None) -> list[str]:
@@ -400,13 +397,12 @@ def _check_further_site(name: object, entry: Mapping[str, Any]) -> list[str]:
         return [f"this name means {'the first site' if name == FIRST_SITE else 'all sites'}: choose another"]
     problems = [] if "server_name" in entry else ["server_name is missing: give the site's host name"]
     for key in (key for key in entry if key not in SITE_KEYS):
-        suggestions = get_close_matches(str(key), SITE_KEYS, 1)
         if key in RETIRED_SETTINGS:
             problems.append(describe_retired_setting(key))
         elif key in VALIDATORS:
             problems.append(f"{key} cannot be set for a further site: remove it here (docs/several-sites.md)")
         else:
-            problems.append(f"{key}: no such setting" + "".join(f", did you mean {word}?" for word in suggestions))
+            problems.append(_describe_unknown_key(str(key), SITE_KEYS))
     return problems or _check_values(entry, VALIDATORS | _STAGING_VALIDATORS, None)
 
 
@@ -422,11 +418,8 @@ def _check_values(
             problems.append(f"{key} holds {size_problem}")
         elif not validator.fits(value):
             may_have_login = key == "backup_target" and re.search(r":.*:.*@", repr(value))
-            shown = (
-                "not shown here"
-                if (key in SECRET_SETTINGS or may_have_login) and isinstance(value, (str, list, tuple, Mapping))
-                else repr(value)
-            )
+            is_secret = (key in SECRET_SETTINGS or may_have_login) and isinstance(value, (str, list, tuple, Mapping))
+            shown = "not shown here" if is_secret else repr(value)
             problems.append(
                 f"{key} is {shown}: allowed is {validator.allowed}{_suggest_correction(key, value, validator)}"
             )
