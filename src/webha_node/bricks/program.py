@@ -70,7 +70,7 @@ def repair_bricks(values: Values, **options: Any) -> None:
     repair.repair_bricks(values, protocol.RepairBricks(**options))
 
 
-ACTIONS: dict[type[protocol.BrickRequest], Callable[..., None]] = {
+ACTIONS: dict[type[protocol.BrickRequest], Callable[..., object]] = {
     protocol.MakeBrickSynchronous: make_brick_synchronous,
     protocol.CheckBrickAge: check_brick_age,
     protocol.ReleaseBrick: release_brick,

@@ -92,8 +92,8 @@ class InputCheck:
         app = self._app = self._app or next(iter(apps), DRUPAL)
         self.notes += filter(None, [own_code.describe_unused_input(self._data.site)])
         if source.is_dir():
-            settings = Settings({"app": app.name, "wordpress_archive": self._data.wordpress_archive})
-            source = Path(own_code.pack_site(source, settings, "").archive)
+            defaults = Settings({"app": app.name, "wordpress_archive": self._data.wordpress_archive})
+            source = Path(own_code.pack_site(source, defaults, "").archive)
         code = find_application_root(source, app)
         self.needs.append(f'the setting app = "{app.name}"')
         size, version = normalized_tar.compute_unpacked_size(code), read_archive_version(source, app)
