@@ -3,7 +3,7 @@
 import re
 from collections.abc import Mapping
 
-from webha.ground.conversions import parse_size_bytes
+from webha_node.system.sizes import parse_size_bytes
 
 # Response headers that can exceed mod_proxy_fcgi's line length and must not gain a comma. PHP sends them in parts that
 # end in HEADER_JOINT (templates/apache/prepend.php.j2).

@@ -8,6 +8,7 @@ from pathlib import Path
 from webha.ground.conversions import JsonSerializable
 from webha.ground.php_versions import PHP_VERSIONS
 from webha.ground.user_text import read_user_text
+from webha_node.system.commands import parse_pairs
 
 APACHE_UNIT = "apache2.service"
 _FPM_MODULES = ("mpm_event", "proxy", "proxy_fcgi", "http2")
@@ -75,12 +76,10 @@ def is_unit_managed_by_pacemaker(output: str) -> bool | None:
 
     Returns None if the output lacks the required properties.
     """
-    properties = dict(line.split("=", 1) for line in output.splitlines() if "=" in line)
-    return (
-        None
-        if not properties.keys() >= _PACEMAKER_UNIT_PROPERTIES.keys()
-        else {key: properties[key] for key in _PACEMAKER_UNIT_PROPERTIES} == _PACEMAKER_UNIT_PROPERTIES
-    )
+    properties = parse_pairs(output)
+    if not properties.keys() >= _PACEMAKER_UNIT_PROPERTIES.keys():
+        return None
+    return {key: properties[key] for key in _PACEMAKER_UNIT_PROPERTIES} == _PACEMAKER_UNIT_PROPERTIES
 
 
 def parse_running_mpm(status: str) -> str | None:

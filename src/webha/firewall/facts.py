@@ -8,6 +8,7 @@ from webha.firewall.state import NFT_TABLE, RULES_FILE, UNIT, Connection, Firewa
 from webha.ground import probe
 from webha.ground.fact import ANY_EXIT_STATUS, NOT_FOUND_STATUSES, Probe
 from webha.ground.ports import PORTLESS_PROTOCOLS
+from webha_node.system.commands import parse_pairs
 from webha_node.system.ssh_ports import SHOW_SSH_CONFIG_SCRIPT, SSH_SERVER_NAMES, parse_ssh_ports
 
 FILE_EXISTS_STATUS = 3  # the probe's exit status if the rules file exists
@@ -70,19 +71,18 @@ class FirewallState(Probe[Firewall]):
         sockets = answers["sockets"].lines
         listeners = _parse_listeners(sockets)  # an error names the query that was read last
         in_force = {0: True, 1: False}.get(answers["in force"].status) if loaded and has_rules_file else None
-        unit = dict(line.split("=", 1) for line in answers["unit"].lines if "=" in line)
-        ufw = "Status: active" in answers["ufw"].text
+        unit = parse_pairs(answers["unit"].text)
+        is_active = {
+            "ufw": "Status: active" in answers["ufw"].text,
+            "firewalld": answers["firewalld"].text.strip() == "active",
+        }
         return Firewall(
             rules=answers["text"].text + "\n" if has_rules_file else None,
             loaded=loaded,
             in_force=in_force,
             unit=unit.get("UnitFileState", ""),
             ssh=parse_ssh_ports(answers["ssh"].lines, sockets),
-            others=tuple(
-                name
-                for name, is_active in (("ufw", ufw), ("firewalld", answers["firewalld"].text.strip() == "active"))
-                if is_active
-            ),
+            others=tuple(name for name in is_active if is_active[name]),
             listeners=listeners,
         )
 

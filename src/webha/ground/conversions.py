@@ -1,6 +1,5 @@
-"""Conversions of sizes, and of fact arguments and fact values for the ``pyinfra … fact`` command."""
+"""Conversions of fact arguments and fact values for the ``pyinfra … fact`` command."""
 
-import re
 from collections.abc import Iterable, Mapping
 from dataclasses import fields, is_dataclass
 from typing import Any
@@ -12,12 +11,6 @@ def to_tuple(names: str | Iterable[str]) -> tuple[str, ...]:
     pyinfra's command line passes a single name as a plain string.
     """
     return (names,) if isinstance(names, str) else tuple(names)
-
-
-def parse_size_bytes(text: str) -> int | None:
-    """Return the bytes of a size such as ``128M``, as PHP and MariaDB write it, or None for another notation."""
-    match = re.fullmatch(r"\s*(\d+)\s*([kmgt]?)\s*", text.lower())
-    return int(match[1]) << 10 * ("", "k", "m", "g", "t").index(match[2]) if match else None
 
 
 class JsonSerializable:

@@ -7,8 +7,9 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from math import ceil
 
-from webha.ground.conversions import JsonSerializable, parse_size_bytes
+from webha.ground.conversions import JsonSerializable
 from webha.settings.schema import Settings
+from webha_node.system.sizes import parse_size_bytes
 
 AUTO = "auto"
 THREADS_PER_PROCESS = 256

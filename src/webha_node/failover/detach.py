@@ -21,7 +21,7 @@ from collections.abc import Collection, Mapping
 from pathlib import Path
 
 from webha_node.system import maintenance
-from webha_node.system.commands import run
+from webha_node.system.commands import parse_pairs, run
 from webha_node.system.reachability import find_active_peer, find_unreachable_nodes
 
 DETACH_GRACE_SECONDS = 1.0
@@ -44,7 +44,7 @@ def query_corosync_state() -> str:
     A state that cannot be queried counts as ``failed``.
     """
     result = run("systemctl", "show", "-p", "ActiveState", "-p", "Result", "corosync.service")
-    unit_properties = dict(line.split("=", 1) for line in result.stdout.splitlines() if "=" in line)
+    unit_properties = parse_pairs(result.stdout)
     if result.returncode != 0 or unit_properties.get("Result") != "success":
         return "failed"
     return {"inactive": "stopped", "deactivating": "stopped", "active": "runs", "activating": "runs"}.get(

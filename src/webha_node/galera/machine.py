@@ -21,7 +21,7 @@ from webha_node.galera.grastate import (
     parse_start_position,
 )
 from webha_node.system import attributes, files, sql
-from webha_node.system.commands import capture_stdout
+from webha_node.system.commands import capture_stdout, parse_pairs
 from webha_node.system.disk_space import describe_database_shortage
 from webha_node.system.reachability import probe_tcp_port
 from webha_node.web.processes import is_site_process
@@ -66,7 +66,7 @@ class Machine:
         if output is None:
             self.observation = LocalObservation(unit="active")  # systemd does not answer: the state is unknown.
             return self.observation
-        unit_properties = dict(line.split("=", 1) for line in output.splitlines() if "=" in line)
+        unit_properties = parse_pairs(output)
         status = _query_cluster_status() if unit_properties.get("ActiveState") == "active" else {}
         cluster_status = status.get("wsrep_cluster_status")
         self.observation = LocalObservation(
@@ -279,8 +279,7 @@ def remove_blank_transaction_log() -> None:
 def _query_cluster_status() -> dict[str, str]:
     """Return mariadbd's cluster status and UUID in lower case, or an empty dict if the query fails."""
     result = _CONNECTION.query(_STATUS_QUERY)
-    lines = result.stdout.lower().splitlines() if result.returncode == 0 else []
-    return dict(line.split("\t", 1) for line in lines if "\t" in line)
+    return parse_pairs(result.stdout.lower(), "\t") if result.returncode == 0 else {}
 
 
 def has_galera_listener(table: str) -> bool:

@@ -6,6 +6,7 @@ The status sends these queries itself, so that it works on a node whose programs
 from collections.abc import Iterator, Mapping
 from shlex import quote
 
+from webha_node.system.commands import parse_pairs
 from webha_node.system.crm_mon import CrmResource, CrmStatus
 
 TARGET_FULL_PERCENT = 90  # of the backup target's disk
@@ -60,7 +61,7 @@ def find_unsafe_variables(variables: Mapping[str, str]) -> Iterator[str]:
 
 def parse_unit_states(text: str) -> dict[str, tuple[str, str]]:
     """Return each unit's ActiveState and UnitFileState from the output of ``SHOW_UNITS_COMMAND``."""
-    blocks = [dict(line.split("=", 1) for line in block.splitlines() if "=" in line) for block in text.split("\n\n")]
+    blocks = [parse_pairs(block) for block in text.split("\n\n")]
     complete = [block for block in blocks if block.keys() >= {"Id", "ActiveState", "UnitFileState"}]
     return {block["Id"]: (block["ActiveState"], block["UnitFileState"]) for block in complete}
 

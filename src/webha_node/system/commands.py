@@ -61,6 +61,11 @@ def capture_stdout(*argv: str, seconds: float = 5.0) -> str | None:
     return result.stdout if result.returncode == 0 else None
 
 
+def parse_pairs(output: str, separator: str = "=") -> dict[str, str]:
+    """Parse lines of a name and a value, such as those of ``systemctl show``. Other lines are skipped."""
+    return dict(line.split(separator, 1) for line in output.splitlines() if separator in line)
+
+
 def wait_until(condition: Callable[[], bool], seconds: float, step: float) -> bool:
     """Poll ``condition`` every ``step`` seconds; return False if it is still false after ``seconds``."""
     deadline = time.monotonic() + seconds

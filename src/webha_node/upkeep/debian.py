@@ -15,6 +15,7 @@ from webha_node.system import sql
 from webha_node.system.boot import BOOT_ID_FILE
 from webha_node.system.commands import capture_stdout, run
 from webha_node.system.files import write_atomically
+from webha_node.system.sizes import parse_size_bytes
 from webha_node.upkeep import (
     boot_loader,
     interface_names,
@@ -47,7 +48,6 @@ _TRAFFIC_QUERY = (
     "('UPTIME','WSREP_RECEIVED_BYTES','WSREP_REPLICATED_BYTES') ORDER BY variable_name; SELECT @@wsrep_provider_options"
 )
 HOUR_SECONDS = 3600
-_BYTES_PER_UNIT = {"": 1, "K": 2**10, "M": 2**20, "G": 2**30, "T": 2**40}
 
 
 def read_codename() -> str:
@@ -82,13 +82,11 @@ def parse_write_rate_and_gcache_size(text: str) -> tuple[int, int | None]:
     lacks these values.
     """
     lines = text.splitlines()
-    gcache_match = re.search(r"gcache\.size = (\d+)([KMGT]?)", text)
+    gcache_match = re.search(r"gcache\.size = (\d+[KMGT]?)", text)
     if gcache_match is None or len(lines) < 4 or not all(line.isdigit() for line in lines[:3]):  # noqa: PLR2004  # three numbers, then the provider options
         return 0, None
     uptime, *written = map(int, lines[:3])
-    return sum(written) * HOUR_SECONDS // max(uptime, HOUR_SECONDS), int(gcache_match[1]) * _BYTES_PER_UNIT[
-        gcache_match[2]
-    ]
+    return sum(written) * HOUR_SECONDS // max(uptime, HOUR_SECONDS), parse_size_bytes(gcache_match[1])
 
 
 def begin_release_upgrade(_: Values, to: str) -> str:

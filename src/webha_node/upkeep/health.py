@@ -12,7 +12,7 @@ from webha_node.gluster import docroot, heal_pause, verification
 from webha_node.gluster.client import GLUSTERD_PORT
 from webha_node.gluster.heal_info import parse_heal_summary
 from webha_node.system import attributes, sql
-from webha_node.system.commands import capture_stdout
+from webha_node.system.commands import capture_stdout, parse_pairs
 from webha_node.upkeep import pacemaker
 from webha_node.upkeep.values import UpkeepError, Values
 
@@ -72,7 +72,7 @@ def find_database_problems(values: Values, without: Collection[str]) -> list[str
     process = sql.run_query(_GALERA_STATUS_QUERY)
     if process.returncode != 0:
         return [f"MariaDB on {values.name} does not answer"]
-    state = dict(line.split("\t", 1) for line in process.stdout.splitlines() if "\t" in line)
+    state = parse_pairs(process.stdout, "\t")
     size = state.pop("wsrep_cluster_size", "0")
     if sorted(state.values()) != ["ON", "Primary", "Synced"]:
         return [f"MariaDB on {values.name} is not Synced: {', '.join(state.values())}"]

@@ -10,7 +10,7 @@ import json
 from collections.abc import Mapping
 from pathlib import Path
 
-from webha_node.system.commands import capture_stdout
+from webha_node.system.commands import capture_stdout, parse_pairs
 from webha_node.system.files import write_atomically
 from webha_node.upkeep.sources import MANAGED_MARKER
 from webha_node.upkeep.values import UpkeepError
@@ -66,8 +66,7 @@ def remove_unneeded_pins() -> None:
 
 
 def _read_udev_properties(*arguments: str) -> dict[str, str]:
-    lines = (capture_stdout("udevadm", *arguments, seconds=60) or "").splitlines()
-    return dict(line.strip().split("=", 1) for line in lines if "=" in line)
+    return parse_pairs(capture_stdout("udevadm", *arguments, seconds=60) or "")
 
 
 def _get_default_name(properties: Mapping[str, str]) -> str | None:
