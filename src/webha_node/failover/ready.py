@@ -28,6 +28,7 @@ from webha_node.site import layout, webroot
 from webha_node.system import attributes, behind, readiness, sql
 from webha_node.system.commands import run
 from webha_node.system.disk_space import describe_database_shortage
+from webha_node.system.reachability import fetch_http
 from webha_node.system.threads import start_isolated_thread
 from webha_node.system.vip import is_handover_requested, is_vip_local
 from webha_node.web import account
@@ -209,17 +210,12 @@ class ReadinessChecks:
 
         Without its PHP module, Apache returns the source code of a page with status 200.
         """
-        connection = http.client.HTTPConnection("127.0.0.1", self.values.health_port, timeout=self.values.patience + 5)
-        try:
-            connection.request("GET", "/?alive")
-            response = connection.getresponse()
-            body = response.read(MAX_RESPONSE_BYTES)
-        finally:
-            connection.close()
-        if response.status == http.client.SERVICE_UNAVAILABLE:
+        seconds = self.values.patience + 5
+        status, body = fetch_http("127.0.0.1", self.values.health_port, "/?alive", seconds, MAX_RESPONSE_BYTES)
+        if status == http.client.SERVICE_UNAVAILABLE:
             raise CheckFailedError("Apache answers 503: it cannot reach PHP-FPM")
-        if response.status != http.client.OK:
-            raise CheckFailedError(f"Apache answers {response.status}")
+        if status != http.client.OK:
+            raise CheckFailedError(f"Apache answers {status}")
         if body.strip() != b"alive":
             raise CheckFailedError(
                 "Apache answers without PHP" if b"<?php" in body else "the health page is not from pyinfra-webha"

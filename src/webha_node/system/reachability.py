@@ -4,6 +4,7 @@ import http.client
 import socket
 from collections.abc import Mapping
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
 
 GLUSTERD_PORT = 24007  # A refused connection also proves that the node is reachable.
 GUARD_PORT = 694  # ha-cluster in IANA's list; see webha_node.failover.peer_reports
@@ -34,15 +35,20 @@ def find_unreachable_nodes(nodes: Mapping[str, str]) -> list[str]:
         ]
 
 
+def fetch_http(address: str, port: int, path: str, seconds: float, max_bytes: int | None = None) -> tuple[int, bytes]:
+    """Return the status and the body of the response to a GET request. Raises OSError or HTTPException."""
+    with closing(http.client.HTTPConnection(address, port, timeout=seconds)) as connection:
+        connection.request("GET", path)
+        response = connection.getresponse()
+        return response.status, response.read(max_bytes)
+
+
 def _is_active(address: str, port: int) -> bool:
-    connection = http.client.HTTPConnection(address, port, timeout=2)
     try:
-        connection.request("GET", "/")
-        return connection.getresponse().status == http.client.OK
+        status, _ = fetch_http(address, port, "/", seconds=2, max_bytes=0)
     except (OSError, http.client.HTTPException):
         return False
-    finally:
-        connection.close()
+    return status == http.client.OK
 
 
 def find_active_peer(name: str, nodes: Mapping[str, str], active_port: int) -> str | None:

@@ -15,6 +15,7 @@ from pathlib import Path
 from webha_node.system import vip
 from webha_node.system.commands import run, wait_until
 from webha_node.system.files import write_atomically
+from webha_node.system.reachability import fetch_http
 from webha_node.upkeep.values import UpkeepError, Values
 from webha_node.web import fpm
 from webha_node.web.apache import reload_apache
@@ -47,15 +48,11 @@ _RESPONDING_STATES, _ALL_BUSY_STATES = "WGLC", "RWGLC"
 
 def count_active_requests(port: int, states: str = _RESPONDING_STATES) -> int:
     """Return how many requests Apache is handling besides this query, or 0 if it does not answer."""
-    connection = http.client.HTTPConnection("127.0.0.1", port, timeout=2)
     try:
-        connection.request("GET", "/server-status?auto")
-        text = connection.getresponse().read().decode(errors="replace")
+        _, body = fetch_http("127.0.0.1", port, "/server-status?auto", seconds=2)
     except (OSError, http.client.HTTPException):
         return 0
-    finally:
-        connection.close()
-    return count_busy_workers(text, states)
+    return count_busy_workers(body.decode(errors="replace"), states)
 
 
 def count_busy_workers(text: str, states: str = _RESPONDING_STATES) -> int:

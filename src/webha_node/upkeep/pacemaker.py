@@ -5,7 +5,7 @@ from dataclasses import dataclass
 
 from webha_node.system import attributes, crm_mon
 from webha_node.system.commands import capture_stdout, run, wait_until
-from webha_node.upkeep.values import UpkeepError
+from webha_node.upkeep.values import UpkeepError, require_success
 
 STANDBY_ATTRIBUTE = "standby"  # Pacemaker's own attribute: no resource runs on a node in standby
 COMMAND_TIMEOUT_SECONDS = 30.0
@@ -66,9 +66,7 @@ def _build_attribute_command(node: str, name: str, lifetime: str) -> tuple[str, 
 
 def _change_node_attribute(node: str, name: str, lifetime: str, *options: str) -> None:
     process = run(*_build_attribute_command(node, name, lifetime), *options, seconds=COMMAND_TIMEOUT_SECONDS)
-    if process.returncode != 0:
-        output = " ".join((process.stderr or process.stdout).split())
-        raise UpkeepError(f"Pacemaker did not change the attribute {name} of {node}: {output}")
+    require_success(process, f"Pacemaker did not change the attribute {name} of {node}")
 
 
 def wait_for_status(condition: Callable[[PacemakerStatus], bool], seconds: float, description: str) -> None:

@@ -10,11 +10,10 @@ from shutil import disk_usage
 
 from webha_node.system.commands import run
 from webha_node.system.files import sync_file_system, write_atomically
-from webha_node.upkeep.values import UpkeepError
+from webha_node.upkeep.values import UpkeepError, require_success
 
-APT_LOCK_TIMEOUT_SECONDS = (
-    600.0  # wait for another apt; DPkg::Lock::Timeout covers only dpkg's lock, not the lists or downloads
-)
+# The wait for another apt. DPkg::Lock::Timeout covers only dpkg's lock, not the lists or downloads.
+APT_LOCK_TIMEOUT_SECONDS = 600.0
 SPARE_DISK_BYTES = 500 << 20  # must stay free on top of the space that apt says it needs
 POLICY_RC_D = Path("/usr/sbin/policy-rc.d")
 POLICY_MARKER = "webha: services stay down while their packages install"
@@ -82,10 +81,7 @@ def list_pending_upgrades(apt_args: Sequence[str] = UPGRADE_ARGS) -> list[str]:
 
 def _simulate_apt(apt_args: Sequence[str]) -> str:
     process = run("apt-get", "-s", *apt_args, seconds=300)
-    if process.returncode != 0:
-        raise UpkeepError(
-            f"apt cannot tell what it would upgrade: {_join_last_lines(process.stderr)} (see 'apt-get check')"
-        )
+    require_success(process, "apt cannot tell what it would upgrade", "see 'apt-get check'")
     return process.stdout
 
 
@@ -199,8 +195,7 @@ def has_unfinished_install() -> bool:
 def list_unfinished_packages() -> list[str]:
     """Return the packages that an interrupted dpkg has left behind."""
     process = run("dpkg-query", "-W", "-f", "${db:Status-Abbrev} ${Package}\\n", seconds=60)
-    if process.returncode != 0:
-        raise UpkeepError(f"dpkg-query cannot list the packages: {_join_last_lines(process.stderr)}")
+    require_success(process, "dpkg-query cannot list the packages")
     # The second letter is the package's status: half-installed, unpacked, half-configured, or waiting for triggers
     # (dpkg-query(1)).
     return re.findall(r"^.[HUFWt]. (\S+)$", process.stdout, re.MULTILINE)
@@ -245,12 +240,7 @@ def _run_apt(*command: str, seconds: float) -> str:
             process.stderr
         )
         location = f" at {', '.join(failed_match[1].split())}" if failed_match else ""
-        raise UpkeepError(
-            f"'{command[0]} {command[-1]}' failed{location}: {_join_last_lines(process.stderr or process.stdout)} "
-            "(/var/log/apt/term.log)"
-        )
+        lines = [line.strip() for line in (process.stderr or process.stdout).splitlines() if line.strip()]
+        output = " ".join(lines[-3:])
+        raise UpkeepError(f"'{command[0]} {command[-1]}' failed{location}: {output} (/var/log/apt/term.log)")
     return process.stdout
-
-
-def _join_last_lines(text: str) -> str:
-    return " ".join([line.strip() for line in text.splitlines() if line.strip()][-3:])

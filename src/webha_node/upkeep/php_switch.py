@@ -16,7 +16,7 @@ from webha_node.system.refusal import ChangeError
 from webha_node.system.sites import FIRST_SITE, add_label
 from webha_node.system.vip import is_vip_local
 from webha_node.upkeep.services import STOP_TIMEOUT_SECONDS
-from webha_node.upkeep.values import UpkeepError, UpkeepRefusedError, Values
+from webha_node.upkeep.values import UpkeepError, UpkeepRefusedError, Values, require_success
 from webha_node.values import load_values
 from webha_node.web import fpm, proxy, relief
 from webha_node.web.account import Account
@@ -53,8 +53,7 @@ def restart_php(_: Values, sites: Sequence[str]) -> str:
     for site in sites:
         account = Account(site)
         check = run(str(account.config_dir / fpm.LAUNCHER_FILE), "-t", seconds=STOP_TIMEOUT_SECONDS)
-        if check.returncode != 0:
-            raise UpkeepError(f"PHP-FPM rejects the settings of the site {site}: {' '.join(check.stderr.split())}")
+        require_success(check, f"PHP-FPM rejects the settings of the site {site}")
         with _decline_shared_pages(site):
             if failures := _restart_master(account):
                 raise UpkeepError(f"the site {site}: {failures[0]}")

@@ -5,7 +5,7 @@ import time
 
 from webha_node.system.commands import capture_stdout, run
 from webha_node.upkeep import services
-from webha_node.upkeep.values import UpkeepError
+from webha_node.upkeep.values import UpkeepError, require_success
 
 MAX_RESTARTS, HANDSHAKE_SECONDS = 3, 10.0  # restarts, and the time for the daemons' handshake after each
 _GLUSTER = ("gluster", "--mode=script")
@@ -47,10 +47,7 @@ def increase_op_version() -> None:
     if max_version > current_version:
         print(f"Gluster's op-version is raised from {current_version} to {max_version}", flush=True)
         process = run(*_GLUSTER, "volume", "set", "all", _OP_VERSION_OPTION.format(""), str(max_version), seconds=120)
-        if process.returncode != 0:
-            raise UpkeepError(
-                f"Gluster's op-version could not be raised: {' '.join((process.stderr or process.stdout).split())}"
-            )
+        require_success(process, "Gluster's op-version could not be raised")
 
 
 def _read_op_version(prefix: str) -> int:

@@ -10,7 +10,7 @@ from webha_node.gluster import heal_pause
 from webha_node.system.commands import capture_stdout, run, wait_until
 from webha_node.system.hints import TaskHint
 from webha_node.upkeep.outdated import needs_reboot
-from webha_node.upkeep.values import UpkeepError, Values
+from webha_node.upkeep.values import UpkeepError, Values, require_success
 from webha_node.web import fpm, proxy
 
 START_TIMEOUT_SECONDS = 1900.0  # the database may need a full state transfer (SST)
@@ -64,23 +64,24 @@ def restart_outdated_services(values: Values, outdated_units: Collection[str], *
     if {GLUSTERD_UNIT, values.unit} & set(outdated_units):
         _restart_gluster(values)
     elif restart_all:
-        _print_restart_notice(GLUSTERD_UNIT)
-        stop_units(GLUSTERD_UNIT)
-        start_unit(GLUSTERD_UNIT)
+        _restart_units(GLUSTERD_UNIT)
     if DATABASE_UNIT in units:
-        _print_restart_notice(DATABASE_UNIT)
-        stop_units(DATABASE_UNIT)
-        start_unit(DATABASE_UNIT)
+        _restart_units(DATABASE_UNIT)
     if set(CLUSTER_UNITS) & units:
-        _print_restart_notice(*CLUSTER_UNITS)
-        stop_units(*reversed(CLUSTER_UNITS))
-        for unit in CLUSTER_UNITS:
-            start_unit(unit)
+        _restart_units(*CLUSTER_UNITS)
     for unit in filter(can_restart_unit, sorted(units - stack_units - {APACHE_UNIT})):
-        _print_restart_notice(unit)
+        print(f"restarting {unit}", flush=True)
         process = run("systemctl", "try-restart", unit, seconds=STOP_TIMEOUT_SECONDS)
         if process.returncode != 0:
             print(f"{unit} did not restart: {' '.join(process.stderr.split())}", flush=True)
+
+
+def _restart_units(*units: str) -> None:
+    """Stop the units in reverse order, and start them in the given one."""
+    print(f"restarting {', '.join(units)}", flush=True)
+    stop_units(*reversed(units))
+    for unit in units:
+        start_unit(unit)
 
 
 def _restart_gluster(values: Values) -> None:
@@ -88,7 +89,7 @@ def _restart_gluster(values: Values) -> None:
 
     Bricks get SIGTERM first. A brick that exits cleanly notifies its clients, so they do not wait for it.
     """
-    _print_restart_notice("GlusterFS: daemon, brick, mount")
+    print("restarting GlusterFS: daemon, brick, mount", flush=True)
     stop_units(DOCROOT_TIMER, "webha-docroot.service")  # it would restart what is being stopped
     run("systemctl", "stop", values.unit, seconds=STOP_TIMEOUT_SECONDS)
     while run("findmnt", "-n", "--mountpoint", values.root).returncode == 0:
@@ -108,16 +109,13 @@ def start_unit(unit: str) -> None:
         remove_blank_transaction_log()
     run("systemctl", "reset-failed", unit)
     process = run("systemctl", "start", unit, seconds=START_TIMEOUT_SECONDS)
-    if process.returncode != 0:
-        message = " ".join(process.stderr.split()) or "no answer in time"
-        raise UpkeepError(f"{unit} does not start: {message} (journalctl -u {unit})")
+    require_success(process, f"{unit} does not start", f"journalctl -u {unit}")
 
 
 def stop_units(*units: str) -> None:
     for unit in units:
         process = run("systemctl", "stop", unit, seconds=STOP_TIMEOUT_SECONDS)
-        if process.returncode != 0:
-            raise UpkeepError(f"{unit} does not stop: {' '.join(process.stderr.split())}")
+        require_success(process, f"{unit} does not stop")
 
 
 def stop_database_cleanly() -> None:
@@ -173,7 +171,3 @@ def _is_database_cleanly_stopped() -> bool:
         return False
     # "exit-code" with a saved position: a start failed before it touched the data, as with half-installed packages.
     return has_position and _read_unit_property(DATABASE_UNIT, "Result") in ("success", "exit-code")
-
-
-def _print_restart_notice(*names: str) -> None:
-    print(f"restarting {', '.join(names)}", flush=True)

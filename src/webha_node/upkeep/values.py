@@ -1,6 +1,7 @@
 """The configuration and the error type that the planned maintenance programs share."""
 
 from dataclasses import dataclass
+from subprocess import CompletedProcess
 
 from webha_node.system.refusal import RefusedError
 
@@ -29,3 +30,10 @@ class UpkeepError(Exception):
 
 class UpkeepRefusedError(UpkeepError, RefusedError):
     """The error of a check that stops planned work before it starts."""
+
+
+def require_success(process: CompletedProcess[str], failure: str, advice: str = "") -> None:
+    """If the command has failed, raise UpkeepError with ``failure``, the command's message, and ``advice``."""
+    if process.returncode != 0:
+        output = " ".join((process.stderr or process.stdout).split()) or "no message"
+        raise UpkeepError(f"{failure}: {output} ({advice})" if advice else f"{failure}: {output}")
