@@ -1,6 +1,7 @@
 """The table of the commands that run a task. The nodes have it too, because their messages suggest commands."""
 
 from enum import Enum, auto
+from functools import partial
 from typing import NamedTuple
 
 STEPS = (
@@ -54,6 +55,7 @@ class TaskCommand(NamedTuple):
 
 
 _MAJORITY = Scope(nodes=NeededNodes.MAJORITY)
+_EMERGENCY = Scope(is_emergency=True, nodes=NeededNodes.MAJORITY)
 _BACKUP = Scope(
     ("backups", "backup_target", "backup_host_key", "backup_append_only", "backup_s3_*", "backup_rest_*"),
     is_emergency=True,
@@ -65,6 +67,8 @@ _MEMBERSHIP = Scope(
     reconfigures=True,
     allows_eviction=True,
 )
+_build_site_command = partial(TaskCommand, needs_site=True, scope=_MAJORITY)
+_build_node_command = partial(TaskCommand, example="web2", arguments=("node",))
 # For nodes on which webha.cli.console cannot run Drush.
 DRUSH_TASK = TaskCommand(
     "drush", "Run the site's drush.", "cache:rebuild", arguments=("run",), asks=False, scope=_MAJORITY
@@ -84,55 +88,28 @@ SECTIONS = {
         ),
     ),
     "Site": (
-        TaskCommand(
+        _build_site_command(
             "import_site",
             "Import the database and uploads of an existing site.",
             "--database site.sql.gz --files files.tar.gz",
-            needs_site=True,
-            scope=_MAJORITY,
         ),
-        TaskCommand(
-            "live",
-            "Let a quiet site run cron, send mail and call other servers.",
-            scope=Scope(is_emergency=True, nodes=NeededNodes.MAJORITY),
-        ),
-        TaskCommand(
+        TaskCommand("live", "Let a quiet site run cron, send mail and call other servers.", scope=_EMERGENCY),
+        _build_site_command(
             "site",
             "Put a new release of the site's code on all nodes.",
             "--site-ref v1.2",
             settings=("site_source", "site_ref", "drupal_version"),
-            needs_site=True,
             scope=Scope(("site_keep", "site_update_dump"), nodes=NeededNodes.MAJORITY, applies_source=True),
         ),
-        TaskCommand(
+        _build_site_command(
             "patch",
             "Update or add WordPress's plugins, themes, core and languages.",
             "--only woocommerce",
-            needs_site=True,
             scope=Scope(("site_keep",), nodes=NeededNodes.MAJORITY, applies_source=True),
         ),
-        TaskCommand(
-            "rollback",
-            "Return to an earlier release.",
-            "--site main",
-            needs_site=True,
-            scope=Scope(is_emergency=True, nodes=NeededNodes.MAJORITY),
-        ),
-        TaskCommand(
-            "export_site",
-            "Download the code, database and uploads.",
-            "--to export",
-            needs_site=True,
-            asks=False,
-            scope=_MAJORITY,
-        ),
-        TaskCommand(
-            "clean",
-            "Shut an intruder out of a hacked site.",
-            "--confirm hacloud --closed",
-            needs_site=True,
-            scope=_MAJORITY,
-        ),
+        _build_site_command("rollback", "Return to an earlier release.", "--site main", scope=_EMERGENCY),
+        _build_site_command("export_site", "Download the code, database and uploads.", "--to export", asks=False),
+        _build_site_command("clean", "Shut an intruder out of a hacked site.", "--confirm hacloud --closed"),
     ),
     "Several sites": (
         TaskCommand(
@@ -160,37 +137,19 @@ SECTIONS = {
     "Machines": (
         TaskCommand("upgrade", "Upgrade Debian, one node at a time.", "--dry"),
         TaskCommand("restart", "Restart services or machines, one node at a time.", "--reboot"),
-        TaskCommand(
+        _build_node_command(
             "maintenance",
             "Take a node out of service.",
-            'web2 --reason "new disk"',
-            arguments=("node",),
+            example='web2 --reason "new disk"',
             scope=Scope(is_emergency=True),
         ),
-        TaskCommand(
-            "evict",
-            "Shut a slow node out of the cluster.",
-            "web2",
-            arguments=("node",),
-            scope=Scope(is_emergency=True, nodes=NeededNodes.OTHERS),
+        _build_node_command(
+            "evict", "Shut a slow node out of the cluster.", scope=Scope(is_emergency=True, nodes=NeededNodes.OTHERS)
         ),
-        TaskCommand(
-            "back",
-            "Return a node to service.",
-            "web2",
-            arguments=("node",),
-            scope=Scope(is_emergency=True, nodes=NeededNodes.MAJORITY, allows_eviction=True),
-        ),
-        TaskCommand(
-            "repair",
-            "Compare the nodes' copies of the files, and repair them.",
-            "--dry",
-            scope=Scope(is_emergency=True, nodes=NeededNodes.MAJORITY),
-        ),
+        _build_node_command("back", "Return a node to service.", scope=_EMERGENCY._replace(allows_eviction=True)),
+        TaskCommand("repair", "Compare the nodes' copies of the files, and repair them.", "--dry", scope=_EMERGENCY),
         TaskCommand("nodes", "Add and remove nodes to match inventory.py.", scope=_MEMBERSHIP),
-        TaskCommand(
-            "replace", "Replace a lost node with a new machine.", "web2", arguments=("node",), scope=_MEMBERSHIP
-        ),
+        _build_node_command("replace", "Replace a lost node with a new machine.", scope=_MEMBERSHIP),
         TaskCommand(
             "recover",
             "Go on with the last node after losing the others.",
