@@ -28,14 +28,13 @@ def find_machine_problems(
     Each message names the node, the problem and the remedy.
     """
     problems = []
-    ram_mb = MINIMUM_RAM_MB if data.minimum_ram_mb is None else data.minimum_ram_mb
     for name, machine in sorted(machines.items()):
         if machine is None:
             problems.append(
                 f"{name}: cannot read its state: is it a Debian machine that lets you in as root or with sudo?"
             )
         else:
-            messages = _find_node_problems(machine, addresses[name], data, releases, ram_mb, stack_ports=stack_ports)
+            messages = _find_node_problems(machine, addresses[name], data, releases, stack_ports)
             problems += [f"{name}: {message}" for message in messages]
     known = {name: machine for name, machine in machines.items() if machine is not None}
     for (first_name, first), (second_name, second) in combinations(sorted(known.items()), 2):
@@ -145,13 +144,7 @@ def find_boot_problems(unit: str, unit_file_state: str) -> Iterator[Problem]:
 
 
 def _find_node_problems(
-    machine: Machine,
-    address: str,
-    data: Settings,
-    releases: Collection[int],
-    ram_mb: int,
-    *,
-    stack_ports: Collection[Port],
+    machine: Machine, address: str, data: Settings, releases: Collection[int], stack_ports: Collection[Port]
 ) -> list[str]:
     problems = []
     if machine.system != "debian" or machine.release not in releases:
@@ -161,6 +154,7 @@ def _find_node_problems(
         problems.append(f"the machine runs {system} {release}: install Debian {supported}")
     if not machine.root:
         problems.append("commands do not run as root: log in as root, or set _sudo in inventory.py")
+    ram_mb = MINIMUM_RAM_MB if data.minimum_ram_mb is None else data.minimum_ram_mb
     if machine.ram_mb < ram_mb:
         problems.append(
             f"the machine has {machine.ram_mb} MB of memory, {ram_mb} MB are needed, or MariaDB may run out of "

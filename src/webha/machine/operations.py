@@ -124,6 +124,15 @@ def require_free_space(bytes_by_directory: Mapping[str, int], purpose: str) -> S
     )
 
 
+def select_outdated_files(files: Iterable[File], states: Mapping[str, FileState]) -> list[File]:
+    """Return the files that must be written. Raises RefusedError if one of them would overwrite a foreign file."""
+    outdated = [file for file in files if file.needs_update(states[file.path])]
+    foreign = ", ".join(file.path for file in outdated if states[file.path].is_foreign and not file.shipped)
+    if foreign:
+        raise shell.RefusedError(f"{foreign} exists, but was not written by pyinfra-webha: move it away first")
+    return outdated
+
+
 @operation()
 def managed_files(files: Iterable[File]) -> Commands:
     r"""Ensure that files have the desired content, mode and owner.
@@ -139,15 +148,10 @@ def managed_files(files: Iterable[File]) -> Commands:
     """
     desired = list(files)
     states = read_or_refuse(Files, paths=tuple(file.path for file in desired))
-    outdated = [file for file in desired if file.needs_update(states[file.path])]
+    outdated = select_outdated_files(desired, states)
     if not outdated:
         host.noop("files are as they should be: " + ", ".join(file.path for file in desired))
         return
-    foreign = [file.path for file in outdated if states[file.path].is_foreign and not file.shipped]
-    if foreign:
-        raise shell.RefusedError(
-            f"{', '.join(foreign)} exists, but was not written by pyinfra-webha: move it away first"
-        )
     for file in outdated:
         yield build_write_command(file)
     if new_units := [Path(file.path).name for file in outdated if file.at_boot and not states[file.path].exists]:

@@ -33,14 +33,16 @@ def is_new_upgrade(names: Iterable[str], release: int) -> bool:
 
     That is the case if a node runs an older release and no node has a record of an upgrade in progress.
     """
-    hosts = [inventory.get_host(name) for name in names]
-    systems = [query_fact(node, Distribution(), survey.FACT_TIMEOUT_SECONDS) for node in hosts]
+    nodes = list(names)
+    systems = [query_fact(inventory.get_host(name), Distribution(), survey.FACT_TIMEOUT_SECONDS) for name in nodes]
     has_older_node = any(
         system is not None and system.release is not None and system.release < release for system in systems
     )
-    return has_older_node and not any(
-        query_fact(node, UpgradeInProgress(), survey.FACT_TIMEOUT_SECONDS) for node in hosts
-    )
+    return has_older_node and not _is_upgrade_recorded(nodes)
+
+
+def _is_upgrade_recorded(names: Iterable[str]) -> bool:
+    return any(query_fact(inventory.get_host(name), UpgradeInProgress(), survey.FACT_TIMEOUT_SECONDS) for name in names)
 
 
 def require_same_release() -> None:
@@ -61,7 +63,4 @@ def find_release_mismatch(releases: Mapping[str, int | None]) -> list[str]:
     problems = list_messages(find_mixed_release_problems(releases))
     if not problems or any(Path(argument).name == RESTORE_TASK_FILE for argument in sys.argv):
         return []
-    upgrade_flags: list[bool | None] = [
-        query_fact(inventory.get_host(name), UpgradeInProgress(), survey.FACT_TIMEOUT_SECONDS) for name in releases
-    ]
-    return [] if any(upgrade_flags) else problems
+    return [] if _is_upgrade_recorded(releases) else problems

@@ -1,6 +1,5 @@
 """The operation that adds a third-party apt repository."""
 
-from hashlib import sha256
 from os import PathLike
 from pathlib import Path
 
@@ -10,7 +9,7 @@ from webha.ground import shell
 from webha.ground.manifest import MANAGED_HEADER
 from webha.machine import openpgp
 from webha.machine.facts import Files
-from webha.machine.operations import Commands, File, build_write_command
+from webha.machine.operations import Commands, File, build_write_command, select_outdated_files
 from webha.run.fact_cache import operation, read_or_refuse
 from webha.run.refusal import refuse_run
 
@@ -78,17 +77,14 @@ def repository(
     if problem := _describe_missing_key(key):
         raise shell.RefusedError(problem)
     path = Path(str(key)).expanduser()
-    keyring = File(f"/etc/apt/keyrings/{slug}.asc", openpgp.convert_to_armour(path.read_bytes()))
+    # A key file has no managed-file header, so it may always be replaced.
+    keyring = File(f"/etc/apt/keyrings/{slug}.asc", openpgp.convert_to_armour(path.read_bytes()), shipped=True)
     stanza = f"Types: deb\nURIs: {uri}\nSuites: {suite}\nComponents: main\nSigned-By: {keyring.path}\n"
     source = File(f"/etc/apt/sources.list.d/{slug}.sources", f"# {MANAGED_HEADER}.\n{stanza}")
     states = read_or_refuse(Files, paths=(keyring.path, source.path))
-    if states[source.path].is_foreign:
-        raise shell.RefusedError(f"{source.path} exists, but was not written by pyinfra-webha: move it away first")
-    outdated = [file for file in (keyring, source) if file.needs_update(states[file.path])]
-    installed_digest = states[keyring.path].sha256
-    if installed_digest != sha256(keyring.raw).hexdigest() and (
-        problem := _describe_key_problem(keyring.raw, fingerprint, setting)
-    ):
+    outdated = select_outdated_files((keyring, source), states)
+    is_new_key = states[keyring.path].sha256 != keyring.digest
+    if is_new_key and (problem := _describe_key_problem(keyring.raw, fingerprint, setting)):
         raise shell.RefusedError(f"{key}: {problem}")
     if not outdated:
         host.noop(f"repository {uri} is configured")

@@ -10,7 +10,7 @@ from pyinfra.context import host
 
 from webha.ground import render, shell
 from webha.machine.facts import Files
-from webha.machine.operations import Commands, File, build_write_command
+from webha.machine.operations import Commands, File, build_write_command, select_outdated_files
 from webha.network.decisions import find_path_problems
 from webha.network.manifest import SYSCTL_PATH
 from webha.run import summary
@@ -30,10 +30,8 @@ def mtu_probing() -> Commands:
     """
     content = render.render("network/sysctl.conf.j2")
     file = File(SYSCTL_PATH, content)
-    state = read_or_refuse(Files, paths=(SYSCTL_PATH,))[SYSCTL_PATH]
-    if state.is_foreign:
-        raise shell.RefusedError(f"{SYSCTL_PATH} exists, but was not written by pyinfra-webha: move it away first")
-    if not file.needs_update(state):
+    states = read_or_refuse(Files, paths=(SYSCTL_PATH,))
+    if not select_outdated_files([file], states):
         host.noop("TCP probes for the MTU")
         return
     # The file gets its final mode last, so that the next run repeats an interrupted one.

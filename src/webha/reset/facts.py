@@ -29,6 +29,9 @@ class LayerLeftovers(Probe[decisions.Leftovers]):
     + paths: absolute paths to look for
     """
 
+    unreadable = (
+        "cannot read which of this layer's packages and files are left: check dpkg --audit, then run this again"
+    )
     statuses: ClassVar = {"packages": (1,), "superfluous": ANY_EXIT_STATUS}
 
     def command(self, packages: str | tuple[str, ...], paths: str | tuple[str, ...]) -> str:

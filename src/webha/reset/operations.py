@@ -54,12 +54,7 @@ def remove_part(part: Component, packages: Iterable[str] = ()) -> Commands:
     + part: the files, units and directories to remove, from a layer's manifest
     + packages: packages to purge if this project installed them
     """
-    leftovers = read_or_refuse(
-        LayerLeftovers,
-        "cannot read which of this layer's packages and files are left: check dpkg --audit, then run this again",
-        packages=to_tuple(packages),
-        paths=part.paths,
-    )
+    leftovers = read_or_refuse(LayerLeftovers, packages=to_tuple(packages), paths=part.paths)
     if not leftovers.packages and not leftovers.paths:
         host.noop("nothing is left of it")
     else:
@@ -79,11 +74,10 @@ def unmount_volume(unit: str, volume: str, brick: str, root: str) -> Commands:
     + brick: path of the node's brick
     + root: mount point of the volume
     """
-    state = host.get_fact(Gluster, brick=brick, root=root)
-    unit_leftovers = host.get_fact(LayerLeftovers, packages=(), paths=(f"/etc/systemd/system/{unit}",))
-    if state is None or unit_leftovers is None:
-        yield shell.build_refusal(f"cannot tell what is mounted at {root}: check findmnt {root}")
-    elif state.glusterd == "inactive" and not state.mounted and not state.sealed and not unit_leftovers.paths:
+    message = f"cannot tell what is mounted at {root}: check findmnt {root}"
+    state = read_or_refuse(Gluster, message, brick=brick, root=root)
+    unit_leftovers = read_or_refuse(LayerLeftovers, message, packages=(), paths=(f"/etc/systemd/system/{unit}",))
+    if state.glusterd == "inactive" and not state.mounted and not state.sealed and not unit_leftovers.paths:
         host.noop(f"nothing is mounted at {root}")
     else:
         script = load_script("reset/unmount_volume", HEADER=MANAGED_HEADER, DROP_IN=ONLY_COPY_DROP_IN.format(unit=unit))

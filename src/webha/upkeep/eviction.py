@@ -35,8 +35,7 @@ def evict_node(node: str, others: Iterable[str]) -> Commands:
     names = to_tuple(others)
     evicted = set(get_fact_from_hosts(EvictedNode, names).values())
     if other := next((name for name in names if name in evicted), None):
-        yield shell.build_refusal(f"{other} is already evicted: first run {TaskHint('back', node=other)}")
-        return
+        raise shell.RefusedError(f"{other} is already evicted: first run {TaskHint('back', node=other)}")
     if set(get_fact_from_hosts(EvictedNode, names, manual=True).values()) == {node}:
         host.noop(f"{node} is evicted")
         return

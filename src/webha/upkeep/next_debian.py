@@ -20,6 +20,7 @@ from webha.site.facts import SiteInstallation
 from webha.upkeep import decisions, jobs, release_checks
 from webha.upkeep.facts import PYTHON_CHECK_COMMAND, PythonWorks, ReleaseUpgradeReadiness
 from webha.upkeep.operations import wait_until_healthy
+from webha.upkeep.release_checks import VERSION_BY_CODENAME
 from webha.upkeep.rolling import HEAL_TIMEOUT_SECONDS, run_on_nodes_in_order
 from webha_node import protocol
 from webha_node.site.model import Site
@@ -87,11 +88,7 @@ def assert_ready_for_upgrade(
         yield shell.build_refusal(verdict.reason)
         return
     if dry or "--dry" in sys.argv:
-        prefix = (
-            "nothing to do: "
-            if verdict.action == Action.NOTHING
-            else f"go to Debian {release_checks.VERSION_BY_CODENAME[to]}: "
-        )
+        prefix = "nothing to do: " if verdict.action == Action.NOTHING else f"go to Debian {VERSION_BY_CODENAME[to]}: "
         summary.add_final_note(f"{prefix}{verdict.reason}")
     host.noop(verdict.reason)
 
@@ -136,14 +133,9 @@ def upgrade_debian_release(
             all_nodes, order, (*standby_nodes, *offline_nodes), protocol.UpgradeRelease(to=to), offline_nodes
         )
         for name in order:
-            print(
-                f"    {name}: finishing the upgrade to Debian {release_checks.VERSION_BY_CODENAME[to]}",
-                file=sys.stderr,
-            )
+            print(f"    {name}: finishing the upgrade to Debian {VERSION_BY_CODENAME[to]}", file=sys.stderr)
             jobs.run_job(all_nodes, name, protocol.FinishReleaseUpgrade())
         wait_until_healthy(all_nodes, names, seconds=HEAL_TIMEOUT_SECONDS)
-        summary.add_final_note(
-            f"all nodes run Debian {release_checks.VERSION_BY_CODENAME[to]}. Next: {TaskHint('deploy').line}"
-        )
+        summary.add_final_note(f"all nodes run Debian {VERSION_BY_CODENAME[to]}. Next: {TaskHint('deploy').line}")
 
     yield from run_or_refuse(upgrade_all_nodes)
