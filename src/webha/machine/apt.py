@@ -36,9 +36,7 @@ def plan_transactions(names: Sequence[str]) -> list[Sequence[str]]:
     If both are unpacked together, each extension's script enables it for the CLI and for Apache, and the scripts of
     those two packages then repeat all of that work.
     """
-    extensions = (
-        [name for name in names if _PHP_EXTENSION_PATTERN.fullmatch(name)]
-        if any(map(_PHP_RUNTIME_PATTERN.fullmatch, names))
-        else []
-    )
-    return [extensions, [name for name in names if name not in extensions]] if extensions else [names]
+    extensions = [name for name in names if _PHP_EXTENSION_PATTERN.fullmatch(name)]
+    if not extensions or not any(map(_PHP_RUNTIME_PATTERN.fullmatch, names)):
+        return [names]
+    return [extensions, [name for name in names if name not in extensions]]

@@ -11,11 +11,9 @@ from webha_node.web import object_cache, processes
 
 def build_gateway_agent_files(settings: Settings) -> list[File]:
     """Return the resource agent for the route to the virtual IP's gateway, if a gateway is configured."""
-    return (
-        [File(manifest.GATEWAY_AGENT_PATH, render.render("vip/gateway-agent.sh.j2"), mode="755")]
-        if settings.vip_gateway or settings.vip6_gateway
-        else []
-    )
+    if not settings.vip_gateway and not settings.vip6_gateway:
+        return []
+    return [File(manifest.GATEWAY_AGENT_PATH, render.render("vip/gateway-agent.sh.j2"), mode="755")]
 
 
 def build_cache_agent_files(settings: Settings) -> list[File]:

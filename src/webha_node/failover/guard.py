@@ -80,10 +80,8 @@ class QuorumMonitor:
                 time.sleep(POLL_SECONDS)
                 continue
             if had_quorum is None:  # This is a new Corosync process.
-                self.lost_node_tracker, had_quorum = (
-                    reaper.LostNodeTracker(self.values.nodes, self.values.confirm),
-                    False,
-                )
+                self.lost_node_tracker = reaper.LostNodeTracker(self.values.nodes, self.values.confirm)
+                had_quorum = False
             # Corosync numbers the nodes according to its own configuration. If it has another name for this node's ID,
             # that configuration is outdated.
             if membership.own == self.values.name:

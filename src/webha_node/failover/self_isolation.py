@@ -165,10 +165,8 @@ def stop_cluster_daemons() -> None:
 
 def wait_and_rejoin(values: Values, isolation_count: int) -> None:
     """Wait until every node is reachable or the timeout expires, then start the cluster daemons."""
-    started_at, timeout = (
-        time.monotonic(),
-        ISOLATION_TIMEOUTS_SECONDS[min(isolation_count, len(ISOLATION_TIMEOUTS_SECONDS) - 1)],
-    )
+    started_at = time.monotonic()
+    timeout = ISOLATION_TIMEOUTS_SECONDS[min(isolation_count, len(ISOLATION_TIMEOUTS_SECONDS) - 1)]
     wait_until(lambda: not find_unreachable_nodes(values.nodes), timeout, POLL_SECONDS)
     print(f"back after {time.monotonic() - started_at:.0f} s", flush=True)
     run("systemctl", "start", "corosync.service", "pacemaker.service", seconds=120)
@@ -196,8 +194,6 @@ def main(values: Values) -> None:
                 wait_for_sbd_reset()
             stop_cluster_daemons()
             wait_and_rejoin(values, isolation_count)
-            memberships, isolation_count, stable_since = (
-                MembershipHistory(values),
-                isolation_count + 1,
-                time.monotonic(),
-            )
+            memberships = MembershipHistory(values)
+            isolation_count += 1
+            stable_since = time.monotonic()

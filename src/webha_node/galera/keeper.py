@@ -43,6 +43,11 @@ from webha_node.values import ValuesError
 ROUND_INTERVAL_SECONDS, REPUBLISH_SECONDS, STOP_TIMEOUT_SECONDS, RECOVERY_RETRY_SECONDS = 3.0, 60.0, 60.0, 300.0
 
 
+def _keep_start_time(since: float | None, now: float) -> float:
+    """Return since when a condition has held that holds now."""
+    return now if since is None else since
+
+
 class GaleraKeeper:
     """The keeper's control loop on one node, which observes and acts only through ``machine``."""
 
@@ -69,7 +74,7 @@ class GaleraKeeper:
         observation = self.machine.observe_database()
         own_state = self._update_own_state(observation, now)
         if own_state.kind == "primary":
-            self.primary_since = now if self.primary_since is None else self.primary_since
+            self.primary_since = _keep_start_time(self.primary_since, now)
             if now - self.primary_since >= decisions.REJOIN_TIMEOUT_SECONDS:
                 self.start_attempts, self.next_start_at = 0, 0.0
             self._publish_state(own_state, now)
@@ -84,17 +89,12 @@ class GaleraKeeper:
         states = self._collect_fresh_states(members, values, now) | {self.name: own_state}
         confirmed = self.claims is not None and values.get(self.name) in self.claims
         view = decisions.ClusterView(self.name, self.order, frozenset(members), states, confirmed=confirmed)
-        self.settled_since = (
-            None
-            if decisions.describe_unsettled_nodes(view)
-            else now
-            if self.settled_since is None
-            else self.settled_since
-        )
+        is_settled = not decisions.describe_unsettled_nodes(view)
         is_outside = own_state.kind == "outside" and view.primaries
-        self.outside_since = None if not is_outside else now if self.outside_since is None else self.outside_since
         is_isolated = own_state.kind == "waiting" and not observation.has_peer and view.primaries
-        self.isolated_since = None if not is_isolated else now if self.isolated_since is None else self.isolated_since
+        self.settled_since = _keep_start_time(self.settled_since, now) if is_settled else None
+        self.outside_since = _keep_start_time(self.outside_since, now) if is_outside else None
+        self.isolated_since = _keep_start_time(self.isolated_since, now) if is_isolated else None
         view = replace(
             view,
             settled=self._seconds_since(self.settled_since, now),
@@ -115,7 +115,7 @@ class GaleraKeeper:
             self.position, self.failed_at = recovered_position, now
         self._expire_failed_recovery(observation, now)
         if observation.unit == "deactivating" and self.requested_stop == "stopping":
-            self.stopping_since = now if self.stopping_since is None else self.stopping_since
+            self.stopping_since = _keep_start_time(self.stopping_since, now)
             if now - self.stopping_since > STOP_TIMEOUT_SECONDS:
                 self.machine.kill_database()
         elif self.requested_stop and not observation.queued:
@@ -147,11 +147,9 @@ class GaleraKeeper:
         # A primary node publishes a constant value, which keeps the logs of a healthy cluster quiet. Any other node
         # publishes a new value in every round.
         self.heartbeat_count += own_state.kind != "primary"
-        text = own_state.to_attribute_value(
-            self.machine.get_instance_id()
-            if own_state.kind == "primary"
-            else f"{self.machine.get_instance_id()}x{self.heartbeat_count}"
-        )
+        instance_id = self.machine.get_instance_id()
+        heartbeat = instance_id if own_state.kind == "primary" else f"{instance_id}x{self.heartbeat_count}"
+        text = own_state.to_attribute_value(heartbeat)
         if text != self.published_value or now - self.published_at >= REPUBLISH_SECONDS:
             self.published_value, self.published_at = (text, now) if self.machine.publish_state(text) else ("", now)
         if own_state.kind == "claim" and self.claims is not None:

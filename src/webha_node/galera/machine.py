@@ -77,11 +77,9 @@ class Machine:
             status="Primary" if cluster_status == "primary" else cluster_status,
             uuid=status.get("wsrep_cluster_state_uuid", ""),
         )
-        return (
-            self.observation
-            if cluster_status == "primary"
-            else self._observe_details(unit_properties.get("MainPID", "0"))
-        )
+        if cluster_status == "primary":
+            return self.observation
+        return self._observe_details(unit_properties.get("MainPID", "0"))
 
     def _is_still_primary(self) -> bool:
         """Return True if mariadbd is still in the same primary component as at the last check.
@@ -200,18 +198,14 @@ class Machine:
             return None
         output = process.stdout.read().decode(errors="replace")
         uuid_and_seqno = parse_start_position(output) if process.returncode == 0 else None
-        return (
-            RecoveredPosition(self.job_stopped_at, *uuid_and_seqno)
-            if uuid_and_seqno
-            else RecoveredPosition(self.job_stopped_at)
-        )
+        if uuid_and_seqno is None:
+            return RecoveredPosition(self.job_stopped_at)
+        return RecoveredPosition(self.job_stopped_at, *uuid_and_seqno)
 
     def _start_background_job(self, kind: str, *argv: str) -> None:
-        self.job_kind, self.job_stopped_at, self.job_deadline = (
-            kind,
-            self.observation.stopped_at,
-            self.read_clock() + RECOVERY_TIMEOUT_SECONDS,
-        )
+        self.job_kind = kind
+        self.job_stopped_at = self.observation.stopped_at
+        self.job_deadline = self.read_clock() + RECOVERY_TIMEOUT_SECONDS
         output = subprocess.PIPE if kind == "recovering" else None
         self.job_process = subprocess.Popen(argv, stdout=output, stdin=subprocess.DEVNULL, start_new_session=True)
 
@@ -234,11 +228,10 @@ class Machine:
             (DATA_DIR / "galera.cache").unlink(missing_ok=True)
             text = f"# GALERA saved state\nversion: 2.1\nuuid:    {uuid}\nseqno:   -1\n"
         if "safe_to_bootstrap:" in text:
-            files.rewrite_keeping_permissions(
-                path, re.sub(r"^safe_to_bootstrap:.*$", "safe_to_bootstrap: 1", text, flags=re.MULTILINE)
-            )
+            text = re.sub(r"^safe_to_bootstrap:.*$", "safe_to_bootstrap: 1", text, flags=re.MULTILINE)
         else:
-            files.rewrite_keeping_permissions(path, f"{text.rstrip()}\nsafe_to_bootstrap: 1\n")
+            text = f"{text.rstrip()}\nsafe_to_bootstrap: 1\n"
+        files.rewrite_keeping_permissions(path, text)
         remove_blank_transaction_log()
         capture_stdout("systemctl", "reset-failed", "mariadb.service")
         self._start_background_job("bootstrapping", "galera_new_cluster")

@@ -92,8 +92,7 @@ def _find_largest_packet(address: str, port: int, mtu: int) -> int:
     while gap > 1 and largest < mtu:
         step = -(-gap // _SIZES_PER_ROUND)
         sizes = [*range(largest + step, min(largest + gap, mtu), step), mtu]
-        largest, gap = (
-            max([largest, *(syn.size for syn in send_syns(address, (Syn(port, size) for size in sizes), 3))]),
-            step,
-        )
+        answered = send_syns(address, (Syn(port, size) for size in sizes), 3)
+        largest = max([largest, *(syn.size for syn in answered)])
+        gap = step
     return largest

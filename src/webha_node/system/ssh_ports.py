@@ -58,16 +58,11 @@ def replace_ssh_rules(rules: str, ssh_ports: Iterable[int]) -> str:
     The allowed sources stay the same. If there are no SSH rules or no ports, the text is returned unchanged.
     """
     all_blocks, first_block = _ALL_SSH_RULES_PATTERN.search(rules), _SSH_RULE_BLOCK_PATTERN.search(rules)
-    new_blocks = [
-        re.sub(r"dport \d+ accept", f"dport {port} accept", first_block[0])
-        for port in sorted(set(ssh_ports))
-        if first_block
-    ]
-    return (
-        rules[: all_blocks.start()] + "".join(new_blocks) + rules[all_blocks.end() :]
-        if all_blocks and new_blocks
-        else rules
-    )
+    ports = sorted(set(ssh_ports))
+    if not all_blocks or not first_block or not ports:
+        return rules
+    new_blocks = [re.sub(r"dport \d+ accept", f"dport {port} accept", first_block[0]) for port in ports]
+    return rules[: all_blocks.start()] + "".join(new_blocks) + rules[all_blocks.end() :]
 
 
 def main(values: Values) -> None:

@@ -83,10 +83,8 @@ class Votequorum:
                 for node_id, name in self._names_by_id.items()
             }
             current_states = {name: info.state for name, info in infos.items() if info is not None}
-            self._all_votes, states = (
-                local_info.votes[TOTAL_VOTES_INDEX] if current_states == states else None,
-                current_states,
-            )
+            self._all_votes = local_info.votes[TOTAL_VOTES_INDEX] if current_states == states else None
+            states = current_states
         return MembershipView(bool(local_info.flags & FLAG_QUORATE), self._names_by_id.get(local_info.node, ""), states)
 
     def _query_node_info(self, handle: ctypes.c_uint64, node_id: int) -> VotequorumInfo | None:

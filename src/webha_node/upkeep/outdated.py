@@ -50,11 +50,8 @@ def _match_corosync_unit(pid: str) -> str:
 
     Corosync leaves its cgroup (corosync.conf(5), move_to_root_cgroup), so its unit cannot be read from there.
     """
-    return (
-        COROSYNC_UNIT
-        if (capture_stdout("systemctl", "show", "-p", "MainPID", "--value", COROSYNC_UNIT) or "").strip() == pid
-        else ""
-    )
+    main_pid = capture_stdout("systemctl", "show", "-p", "MainPID", "--value", COROSYNC_UNIT) or ""
+    return COROSYNC_UNIT if main_pid.strip() == pid else ""
 
 
 def find_outdated_units() -> set[str]:
