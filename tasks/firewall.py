@@ -5,7 +5,7 @@ open.
 """
 
 from webha.deployment import run as deployment
-from webha.firewall import operations, setup
+from webha.firewall import decisions, operations, setup
 from webha.firewall.state import SSH_UNIT, UNIT
 from webha.layers.lists import get_packages_by_layer, list_ports
 from webha.machine import operations as machine
@@ -22,7 +22,7 @@ if context.is_cluster_node():
 
         operations.firewall_rules(
             name="Firewall: rules, closed by default",
-            openings=setup.build_configured_rules(data, nodes, list_ports(data)),
+            openings=decisions.build_allow_rules(data, nodes, list_ports(data)),
             vip=data.active_address,
             ssh_sources=data.ssh_sources,
             private_sources=[node.address for node in nodes] if data.vip_interface else (),

@@ -6,6 +6,7 @@ from webha.firewall.state import RULES_FILE, SSH_UNIT, UNIT, AllowRule, Connecti
 from webha.ground.inventory import Node
 from webha.ground.ports import PORTLESS_PROTOCOLS, Port, parse_allow_rule
 from webha.ground.problem import Problem, build_problem, build_unknown
+from webha.settings.schema import Settings
 from webha_node.system.hints import TaskHint
 from webha_node.system.ssh_ports import SSH_SERVER_NAMES
 
@@ -15,33 +16,22 @@ MULTICAST_PROTOCOLS = frozenset({"vrrp", "ospf", "pim"})  # these need IGMP, to 
 DHCP_RULES = (AllowRule("DHCP", "udp", 68, 68), AllowRule("DHCP", "udp", 546, 546))  # always allowed by the template
 
 
-def build_allow_rules(
-    ports: Iterable[Port],
-    nodes: Sequence[Node],
-    vip: str,
-    *,
-    web_sources: Iterable[str] = (),
-    database_sources: Iterable[str] = (),
-    metrics_sources: Iterable[str] = (),
-    extra_rules: Iterable[str] = (),
-    vip6: str | None = None,
-    is_vip_private: bool = True,
-) -> tuple[AllowRule, ...]:
+def build_allow_rules(data: Settings, nodes: Sequence[Node], ports: Iterable[Port]) -> tuple[AllowRule, ...]:
     """Return the allow rules for everything except SSH.
 
-    They cover the stack's ``ports`` and the ``firewall_open`` entries in ``extra_rules`` (see
-    :func:`webha.ground.ports.parse_allow_rule`). ``is_vip_private`` means that the virtual IP is in the nodes' subnet.
+    They cover the stack's ``ports`` and the ``firewall_open`` entries (see
+    :func:`webha.ground.ports.parse_allow_rule`).
     """
     node_addresses = [node.address for node in nodes]
-    # A node may use a private virtual IP as its source address if its route is more specific.
-    if is_vip_private:
-        node_addresses.append(vip)
+    # A node may use a virtual IP in the nodes' subnet as its source address if its route is more specific.
+    if data.active_interface is None:
+        node_addresses.append(data.active_address)
     node_networks = parse_networks(node_addresses)
-    virtual_ips = [address for address in (vip, vip6) if address]
+    virtual_ips = [address for address in (data.active_address, data.vip6) if address]
     networks_by_setting = {
-        "web_sources": parse_networks([*map(str, node_networks), *web_sources]),
-        "database_sources": parse_networks(database_sources),
-        "metrics_sources": parse_networks(metrics_sources),
+        "web_sources": parse_networks([*map(str, node_networks), *data.web_sources]),
+        "database_sources": parse_networks(data.database_sources),
+        "metrics_sources": parse_networks(data.metrics_sources),
     }
     rules = []
     for port in ports:
@@ -56,7 +46,7 @@ def build_allow_rules(
             rules.append(AllowRule(port.service, *port_range, node_networks))
         elif port.source in networks_by_setting:
             rules.append(AllowRule(port.service, *port_range, networks_by_setting[port.source]))
-    extra_entries = list(map(parse_allow_rule, extra_rules))
+    extra_entries = list(map(parse_allow_rule, data.firewall_open))
     for entry in extra_entries:
         source = None if entry.source is None else parse_networks((entry.source,))
         rules.append(AllowRule("firewall_open", entry.protocol, entry.first, entry.last, source))

@@ -21,7 +21,7 @@ CLOSED = Firewall("rules", loaded=True, in_force=True, unit="enabled", ssh=(22,)
 
 
 def build_rules(**options):
-    return firewall.build_allow_rules(list_stack_ports(), NODES, VIP, **options)
+    return firewall.build_allow_rules(Settings({"vip": VIP, **options}), NODES, list_stack_ports())
 
 
 def is_allowed(rules, source, protocol, port, at="10.0.0.133"):
@@ -56,9 +56,8 @@ def test_firewall_opens_http_to_all_on_the_vip_but_on_node_ips_only_to_nodes_and
 
 def test_firewall_behind_a_load_balancer_can_admit_visitors_to_the_site_but_not_the_health_port():
     stack = list_ports(Settings({"https": "acme", "vip": None, "active_port": 8082}))
-    rules = firewall.build_allow_rules(
-        stack, NODES, "127.0.0.250", web_sources=["10.0.0.0/24"], extra_rules=["tcp 80", "tcp 443"]
-    )
+    data = Settings({"vip": None, "web_sources": ["10.0.0.0/24"], "firewall_open": ["tcp 80", "tcp 443"]})
+    rules = firewall.build_allow_rules(data, NODES, stack)
     assert [port for port in (80, 443, 8082) if is_allowed(rules, "203.0.113.7", "tcp", port)] == [80, 443]
 
 
@@ -69,7 +68,7 @@ def test_firewall_opens_the_mariadb_port_only_to_database_sources_and_not_to_oth
 
 
 def test_extra_firewall_rules_open_only_the_given_protocol_ports_and_sources():
-    rules = build_rules(extra_rules=["tcp 9100 from 10.0.0.64/26", "udp 60000-61000"])
+    rules = build_rules(firewall_open=["tcp 9100 from 10.0.0.64/26", "udp 60000-61000"])
     assert is_allowed(rules, OUTSIDER, "tcp", 9100)
     assert not is_allowed(rules, "10.0.1.1", "tcp", 9100)
     assert is_allowed(rules, "8.8.8.8", "udp", 60500)
@@ -77,10 +76,10 @@ def test_extra_firewall_rules_open_only_the_given_protocol_ports_and_sources():
 
 
 def test_firewall_opens_portless_protocols_by_number_and_allows_igmp_along_with_vrrp():
-    (vrrp, groups) = build_rules(extra_rules=["vrrp from 10.0.0.0/24"])[-2:]
+    (vrrp, groups) = build_rules(firewall_open=["vrrp from 10.0.0.0/24"])[-2:]
     assert vrrp.rules == ["ip saddr { 10.0.0.0/24 } meta l4proto 112 accept"]
     assert groups.rules == ["meta l4proto 2 accept"]
-    (esp,) = build_rules(extra_rules=["esp"])[-1:]
+    (esp,) = build_rules(firewall_open=["esp"])[-1:]
     assert (esp.rules, esp.ports) == (["meta l4proto 50 accept"], "")
 
 
@@ -126,7 +125,7 @@ def test_listening_service_that_the_firewall_blocks_is_reported():
     state = replace(CLOSED, listeners=listeners)
     ssh = firewall.build_ssh_rules([22], ["10.0.0.1"])
     assert firewall.describe_blocked_listeners(state, (*build_rules(), *ssh)) == ["node_exporter (tcp 9100)"]
-    assert firewall.describe_blocked_listeners(state, (*build_rules(extra_rules=["tcp 9100"]), *ssh)) == []
+    assert firewall.describe_blocked_listeners(state, (*build_rules(firewall_open=["tcp 9100"]), *ssh)) == []
 
 
 @pytest.mark.parametrize(

@@ -14,7 +14,7 @@ from webha.ground.inventory import Node, find_inventory_problems
 from webha.ground.render import render
 from webha.layers.lists import list_stack_ports
 from webha.settings import failover
-from webha.settings.schema import SECRET_SETTINGS, VALIDATORS, find_invalid_value_problems
+from webha.settings.schema import SECRET_SETTINGS, VALIDATORS, Settings, find_invalid_value_problems
 from webha.site.decisions import build_trusted_host_patterns
 
 from ..cluster.test_cib import EMPTY, element
@@ -79,12 +79,9 @@ def derive_variables(data):
         "openings": (
             *build_ssh_rules((22,), data["ssh_sources"]),
             *build_allow_rules(
-                list_stack_ports(data["corosync_port"], data["https"]),
+                Settings(data),
                 [Node("a", "10.0.0.133", "a.example.org")],
-                data["vip"],
-                web_sources=data["web_sources"],
-                database_sources=data["database_sources"],
-                extra_rules=data["firewall_open"],
+                list_stack_ports(data["corosync_port"], data["https"]),
             ),
         ),
         "trusted_proxies": data["trusted_proxies"],
