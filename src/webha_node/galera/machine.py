@@ -21,7 +21,7 @@ from webha_node.galera.grastate import (
     parse_start_position,
 )
 from webha_node.system import attributes, files, sql
-from webha_node.system.commands import capture_stdout
+from webha_node.system.commands import capture_stdout, parse_pairs
 from webha_node.system.disk_space import describe_database_shortage
 from webha_node.system.reachability import probe_tcp_port
 from webha_node.web.processes import is_site_process
@@ -66,7 +66,7 @@ class Machine:
         if output is None:
             self.observation = LocalObservation(unit="active")  # systemd does not answer: the state is unknown.
             return self.observation
-        unit_properties = dict(line.split("=", 1) for line in output.splitlines() if "=" in line)
+        unit_properties = parse_pairs(output)
         status = _query_cluster_status() if unit_properties.get("ActiveState") == "active" else {}
         cluster_status = status.get("wsrep_cluster_status")
         self.observation = LocalObservation(
@@ -77,11 +77,9 @@ class Machine:
             status="Primary" if cluster_status == "primary" else cluster_status,
             uuid=status.get("wsrep_cluster_state_uuid", ""),
         )
-        return (
-            self.observation
-            if cluster_status == "primary"
-            else self._observe_details(unit_properties.get("MainPID", "0"))
-        )
+        if cluster_status == "primary":
+            return self.observation
+        return self._observe_details(unit_properties.get("MainPID", "0"))
 
     def _is_still_primary(self) -> bool:
         """Return True if mariadbd is still in the same primary component as at the last check.
@@ -200,18 +198,14 @@ class Machine:
             return None
         output = process.stdout.read().decode(errors="replace")
         uuid_and_seqno = parse_start_position(output) if process.returncode == 0 else None
-        return (
-            RecoveredPosition(self.job_stopped_at, *uuid_and_seqno)
-            if uuid_and_seqno
-            else RecoveredPosition(self.job_stopped_at)
-        )
+        if uuid_and_seqno is None:
+            return RecoveredPosition(self.job_stopped_at)
+        return RecoveredPosition(self.job_stopped_at, *uuid_and_seqno)
 
     def _start_background_job(self, kind: str, *argv: str) -> None:
-        self.job_kind, self.job_stopped_at, self.job_deadline = (
-            kind,
-            self.observation.stopped_at,
-            self.read_clock() + RECOVERY_TIMEOUT_SECONDS,
-        )
+        self.job_kind = kind
+        self.job_stopped_at = self.observation.stopped_at
+        self.job_deadline = self.read_clock() + RECOVERY_TIMEOUT_SECONDS
         output = subprocess.PIPE if kind == "recovering" else None
         self.job_process = subprocess.Popen(argv, stdout=output, stdin=subprocess.DEVNULL, start_new_session=True)
 
@@ -234,11 +228,10 @@ class Machine:
             (DATA_DIR / "galera.cache").unlink(missing_ok=True)
             text = f"# GALERA saved state\nversion: 2.1\nuuid:    {uuid}\nseqno:   -1\n"
         if "safe_to_bootstrap:" in text:
-            files.rewrite_keeping_permissions(
-                path, re.sub(r"^safe_to_bootstrap:.*$", "safe_to_bootstrap: 1", text, flags=re.MULTILINE)
-            )
+            text = re.sub(r"^safe_to_bootstrap:.*$", "safe_to_bootstrap: 1", text, flags=re.MULTILINE)
         else:
-            files.rewrite_keeping_permissions(path, f"{text.rstrip()}\nsafe_to_bootstrap: 1\n")
+            text = f"{text.rstrip()}\nsafe_to_bootstrap: 1\n"
+        files.rewrite_keeping_permissions(path, text)
         remove_blank_transaction_log()
         capture_stdout("systemctl", "reset-failed", "mariadb.service")
         self._start_background_job("bootstrapping", "galera_new_cluster")
@@ -279,8 +272,7 @@ def remove_blank_transaction_log() -> None:
 def _query_cluster_status() -> dict[str, str]:
     """Return mariadbd's cluster status and UUID in lower case, or an empty dict if the query fails."""
     result = _CONNECTION.query(_STATUS_QUERY)
-    lines = result.stdout.lower().splitlines() if result.returncode == 0 else []
-    return dict(line.split("\t", 1) for line in lines if "\t" in line)
+    return parse_pairs(result.stdout.lower(), "\t") if result.returncode == 0 else {}
 
 
 def has_galera_listener(table: str) -> bool:
