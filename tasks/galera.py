@@ -98,7 +98,7 @@ if context.is_cluster_node() and not context.lacks_nodes():
         tls=encrypted,
     )
 
-    machine.unit(name="Galera: MariaDB enabled at boot", unit="mariadb.service", start=False)
+    machine.unit(name="Galera: MariaDB enabled at boot", unit="mariadb.service", running=None)
 
     galera.wait_for_start_or_stop(name="Galera: wait for a pending start or stop")
 

@@ -121,7 +121,7 @@ if context.is_cluster_node() and not context.lacks_nodes():
 
     brick_operations.synchronous_brick(name="Gluster: brick writes to disk at once", brick=brick, root=root)
 
-    machine.unit(name="Gluster: mount enabled at boot", unit=mount, start=False)
+    machine.unit(name="Gluster: mount enabled at boot", unit=mount, running=None)
 
     gluster.mount_volume(name="Gluster: mounted at the docroot", unit=mount, brick=brick, root=root)
 

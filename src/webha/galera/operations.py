@@ -266,6 +266,16 @@ def join_cluster(
 
 
 @operation()
+def wait_for_join(nodes: Iterable[str]) -> Commands:
+    """Wait until this node has joined the cluster, and start it again if its start has failed.
+
+    + nodes: names of all nodes in the cluster
+    """
+    yield from wait_for_start_or_stop._inner()
+    yield from join_cluster._inner(host.name, nodes)
+
+
+@operation()
 def activate_configuration(
     node: str, nodes: Iterable[str], seconds: int = 1800, *, is_active: bool = False
 ) -> Commands:

@@ -40,9 +40,6 @@ from webha_node.launcher import BYTECODE_CACHE_DIR
 Commands = Generator[StringCommand]
 # Reloads systemd, unless it reports that the unit $1 is unchanged on disk.
 RELOAD_IF_STALE_SCRIPT = '[ "$(systemctl show -p NeedDaemonReload --value "$1")" = no ] || systemctl daemon-reload'
-_START_UNIT_SCRIPT = (
-    'timeout 120 systemctl start "$1" || { journalctl -q -n 15 --no-pager -o cat -u "$1" >&2; exit 1; }'
-)
 
 
 @dataclass(frozen=True)
@@ -224,15 +221,25 @@ def disable_package_service(package: str) -> Commands:
 
 
 @operation()
-def unit(unit: str, *, start: bool = True, starts: Iterable[str] = (), wish: bool = False) -> Commands:
-    """Ensure that a systemd unit is enabled at boot and running.
+def unit(
+    unit: str,
+    running: bool | None = True,
+    enabled: bool | None = True,
+    seconds: int = 120,
+    starts: Iterable[str] = (),
+    *,
+    wish: bool = False,
+) -> Commands:
+    """Ensure that a systemd unit is running or stopped, and enabled or disabled at boot.
 
     systemd is reloaded first if unit files have changed on disk. A running unit is never restarted. If the unit does
     not start in time, the operation fails with the unit's last journal lines. It refuses to start or enable a masked
     unit, unless ``wish`` is set.
 
     + unit: name of the unit
-    + start: whether to start the unit; if False, it is only enabled
+    + running: whether the unit should be running; None leaves this unchanged
+    + enabled: whether the unit should start at boot; None leaves this unchanged
+    + seconds: timeout for starting or stopping the unit
     + starts: units that this one starts, whose changed unit files also trigger the reload
     + wish: whether to leave a masked unit as it is, with a note, instead of refusing
     """
@@ -244,18 +251,23 @@ def unit(unit: str, *, start: bool = True, starts: Iterable[str] = (), wish: boo
         host.noop(f"{unit} is masked by an administrator")
         add_deploy_note(f"{unit} is masked on at least one node, so it never runs there: systemctl unmask {unit}")
         return
-    if is_masked(state.enabled):
+    if is_masked(state.enabled) and (enabled or running):
         raise shell.RefusedError(
             f"{unit} is masked, so nothing starts it: run systemctl unmask {unit} there, then run this again"
         )
     commands = []
     if any(unit_state.stale for unit_state in states.values()):
         commands.append(shell.build_command("systemctl", "daemon-reload"))
-    if state.enabled not in ("enabled", "static", "enabled-runtime"):
-        commands.append(shell.build_command("systemctl", "--no-reload", "-q", "enable", unit))
+    if enabled is not None and (state.enabled in ("enabled", "static", "enabled-runtime")) != enabled:
+        commands.append(shell.build_command("systemctl", "--no-reload", "-q", "enable" if enabled else "disable", unit))
         commands.append(shell.build_command("systemctl", "daemon-reload"))
-    if start and state.active not in ("active", "reloading"):
-        commands.append(shell.build_script(_START_UNIT_SCRIPT, unit))
+    if running is not None and (state.active in ("active", "reloading")) != running:
+        verb = "start" if running else "stop"
+        change_script = (
+            f'timeout {seconds} systemctl {verb} "$1" || {{ journalctl -q -n 15 --no-pager -o cat -u "$1" >&2; '
+            f"exit 1; }}"
+        )
+        commands.append(shell.build_script(change_script, unit))
     if not commands:
         host.noop(f"{unit} is {state.active}, {state.enabled}")
     yield from commands

@@ -153,7 +153,11 @@ def apply_unit(state, **arguments):
     [
         (RUNNING, {}),
         (UnitState(True, "active", "static", False), {}),
-        (UnitState(True, "inactive", "enabled", False), {"start": False}),
+        (STOPPED, {"running": False, "enabled": False}),
+        (UnitState(True, "failed", "disabled", False), {"running": False, "enabled": False}),
+        (UnitState(False, "inactive", "", False), {"running": False, "enabled": False}),
+        (UnitState(True, "inactive", "enabled", False), {"running": None}),
+        (UnitState(True, "active", "disabled", False), {"enabled": None}),
     ],
 )
 def test_systemd_unit_already_in_the_desired_state_is_not_changed(state, arguments):
@@ -164,13 +168,15 @@ def test_systemd_unit_already_in_the_desired_state_is_not_changed(state, argumen
     ("state", "arguments", "fragments"),
     [
         (STOPPED, {}, ["enable x.service", "daemon-reload", "systemctl start"]),
-        (STOPPED, {"start": False}, ["enable x.service", "daemon-reload"]),
+        (RUNNING, {"running": False, "enabled": False}, ["disable x.service", "daemon-reload", "systemctl stop"]),
         (UnitState(True, "active", "enabled", True), {}, ["daemon-reload"]),
         (UnitState(True, "failed", "enabled", True), {}, ["daemon-reload", "systemctl start"]),
         (UnitState(True, "activating", "enabled", False), {}, ["systemctl start"]),
     ],
 )
-def test_systemd_unit_is_enabled_before_it_is_started_and_is_never_restarted(state, arguments, fragments):
+def test_systemd_unit_is_enabled_or_disabled_before_it_is_started_or_stopped_and_is_never_restarted(
+    state, arguments, fragments
+):
     result = apply_unit(state, **arguments)
     assert len(result.texts) == len(fragments)
     assert all(fragment in text for fragment, text in zip(fragments, result.texts, strict=True))
@@ -182,7 +188,7 @@ def test_systemd_unit_whose_state_is_unreadable_is_refused(build_file_facts):
     assert "x.service" in execute_operation(node.unit, "x.service", facts={Units: build_file_facts}).refused
 
 
-@pytest.mark.parametrize("arguments", [{}, {"start": False}])
+@pytest.mark.parametrize("arguments", [{}, {"running": None}, {"enabled": None}])
 @pytest.mark.parametrize("enabled", ["masked", "masked-runtime"])
 def test_deploy_refuses_to_start_a_masked_unit_and_suggests_systemctl_unmask(enabled, arguments):
     state = UnitState(False, "inactive", enabled, False)
@@ -190,6 +196,7 @@ def test_deploy_refuses_to_start_a_masked_unit_and_suggests_systemctl_unmask(ena
         "is masked, so nothing starts it: run systemctl unmask x.service there"
         in apply_unit(state, **arguments).refused
     )
+    assert apply_unit(state, running=False, enabled=False).refused is None
 
 
 def test_systemd_unit_that_fails_to_start_shows_its_last_log_lines(tmp_path):

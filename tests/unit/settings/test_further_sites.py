@@ -164,7 +164,7 @@ def test_the_sites_workers_fit_the_configured_limit_on_connections():
 
 
 def test_a_taken_user_id_or_an_old_apache_is_refused():
-    state = SiteServiceState({"ana": 50001}, {}, (), False, False, {}, (2, 4, 65))
+    state = SiteServiceState({"ana": 50001}, {}, (), False, {}, (2, 4, 65))
     apache, taken = find_account_problems(state, {"main": 50000, "shop": 50001})
     assert ("Apache 2.4.65" in apache, "which ana has" in taken) == (True, True)
     assert find_account_problems(state, {"main": 50000}) == []  # no other site could read the only one's files
