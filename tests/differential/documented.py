@@ -33,7 +33,10 @@ RULES: dict[str, tuple[Rule, ...]] = {
         Rule("body", "", r"<hr>\n<address>…</address>"),
         Rule("body", "", r"((<meta name=.generator.|<generator>|<!-- generator)[^\n]*\n?)+"),
     ),
-    "Browser caching": (Rule("cache-control", r"no-cache|max-age=\d+", ""),),
+    "Browser caching": (
+        Rule("cache-control", r"no-cache|max-age=\d+", "|max-age=31536000"),
+        Rule("expires", "", "present", r"\.(txt|js)\b|\{styles\}"),
+    ),
     "Cached pages": (
         Rule("cache-control", r"max-age=\d+, public", "", "^visitor GET"),
         Rule("vary", "Cookie", "", "^visitor GET"),
