@@ -1,7 +1,7 @@
 """An editor, a visitor and a shopper use a site with real extensions, in Chromium.
 
-Run it in the cluster's folder: ``script/lab run python -m tests.lab.journeys drupal|wordpress``. Drupal needs the
-standard profile and the module webform. WordPress needs the plugins WooCommerce and Contact Form 7.
+Run it in the cluster's folder: ``script/lab run python -m tests.lab.journeys drupal|wordpress|dokuwiki``. Drupal
+needs the standard profile and the module webform. WordPress needs the plugins WooCommerce and Contact Form 7.
 """
 
 import os
@@ -139,10 +139,26 @@ def check_out(shopper: Browser, product_url: str) -> None:
     wait_for(shopper, "return location.pathname.includes('order-received')")
 
 
+def use_dokuwiki(password: str, image: Path) -> None:
+    with Browser() as editor, Browser() as visitor:
+        editor.submit_form("/doku.php?do=login", {"u": "admin", "p": password}, "#dw__login [type=submit]")
+        editor.read_page("/lib/exe/mediamanager.php")
+        type_into(editor, {".qq-upload-button input": str(image)})
+        click(editor, "#mediamanager__upload_button")
+        wait_for(editor, "return document.querySelector('.qq-upload-success')")
+        text = f"Año {{{{:{image.name}?10}}}}"
+        editor.submit_form(f"/doku.php?id={image.stem}&do=edit", {"wikitext": text}, "#edbtn__save")
+        assert "Año" in visitor.read_page(f"/{image.stem}")
+        wait_for(visitor, _IMAGE_WIDTH, image.stem)
+        print(f"published {visitor.current_url} with an image")
+        check_assets(visitor)
+
+
 if __name__ == "__main__":
     os.environ["no_proxy"] = "*"
     with tempfile.TemporaryDirectory() as folder:
         image_path = Path(folder, f"image{secrets.token_hex(4)}.png")
         image_path.write_bytes(IMAGE)
         admin_password = Path("secrets/drupal_admin_password").read_text().strip()
-        {"drupal": use_drupal, "wordpress": use_wordpress}[sys.argv[1]](admin_password, image_path)
+        journeys = {"drupal": use_drupal, "wordpress": use_wordpress, "dokuwiki": use_dokuwiki}
+        journeys[sys.argv[1]](admin_password, image_path)

@@ -217,4 +217,5 @@ def test_dokuwiki_on_the_cluster_differs_from_a_single_server_only_as_documented
     }
     deploy_site(*(word for name, value in settings.items() for word in ("--data", f"{name}={value}")))
     compare_with_reference("dokuwiki", "--long")
+    assert "with an image" in lab("run", sys.executable, "-m", "tests.lab.journeys", "dokuwiki", timeout=300)
     assert set(everywhere(f"cat {DOCROOT}/.webha-site/.webha-writable/data/pages/compared.txt").values()) == {"Año"}
