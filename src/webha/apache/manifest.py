@@ -42,6 +42,7 @@ FILES_OF_APACHES_ACCOUNT = (
     DELIVERY_PATH,
     MAIL_PASSWORD_PATH,
     f"{APACHE_BIN_DIR}/php",
+    "/etc/tmpfiles.d/webha-drupal.conf",
 )
 # /var/log/apache2 has the same mode and owner as in Debian's package
 TMPFILES_DIRS = {

@@ -28,7 +28,7 @@ from webha_node.upkeep.drain import DRAIN_PID_FILE
 
 CRON_SERVICE, CRON_TIMER = processes.CRON_SERVICE, "webha-cron.timer"
 MAIL_SERVICE, MAIL_TIMER = "webha-mail.service", "webha-mail.timer"
-TMPFILES, TWIG_CACHE = "/etc/tmpfiles.d/webha-drupal.conf", processes.TEMPLATE_CACHE
+TWIG_CACHE = processes.TEMPLATE_CACHE
 RESTORING_MARKER = str(RESTORE_PID_FILE)  # exists while this node restores a database
 GATE_PATHS = (str(GATE_LOCK_FILE), str(INSIDE_LOCK_FILE))
 LOCK_FILES = ("/run/webha-release.lock", "/run/webha-install.lock")  # held by work that outlives a killed run
@@ -55,7 +55,6 @@ APP_SCRIPT_PATHS = tuple(
 SCRIPTS = Component(
     "cron and scripts",
     files=(
-        TMPFILES,
         *APP_SCRIPT_PATHS,
         TWIG_CACHE,
         RESTORING_MARKER,
