@@ -12,6 +12,7 @@ import pytest
 
 from lab import access, reference
 from lab.layout import NODES
+from tests.faults.site import install_page
 from tests.lab.nodes import (
     ADDRESSES,
     AS_SITE,
@@ -73,6 +74,21 @@ def fetch(path: str, *options: str) -> str:
     return lab("run", "curl", "-si", "-m", "60", *options, f"http://{VIP}/{path}")
 
 
+def check_shared_temporary_files() -> None:
+    active, drop_in = find_active_node(), "/run/systemd/system/webha-cron.service.d"
+    page = "<?php echo @file_get_contents('/var/tmp/result'); file_put_contents('/tmp/job', 'queued');"
+    install_page(DOCROOT, "temporary.php", page)
+    try:
+        fetch("temporary.php", "-d", "")
+        job = r"[Service]\nExecStartPost=/bin/cp /tmp/job /var/tmp/result\n"
+        on(active, f"mkdir -p {drop_in}; printf '{job}' > {drop_in}/test.conf; systemctl daemon-reload")
+        on(active, "systemctl start webha-cron; systemctl start webha-cron")  # the first may join a running job
+        assert fetch("temporary.php", "-d", "").strip().endswith("queued")
+        assert on(active, "runuser -u nobody -- find /tmp /var -path '*tmp/job' 2>/dev/null || :") == ""
+    finally:
+        on(active, f"rm -rf {drop_in} {DOCROOT}/temporary.php; systemctl daemon-reload")
+
+
 def read_layer(tmp_path: Path, layer: str, *data: str) -> dict[str, list[str]]:
     pyinfra("tasks/status.py", *WORDPRESS, *data, "--data", "recheck=True", "--data", f"report={tmp_path / 'report'}")
     return json.loads((tmp_path / "report").read_text())["layers"][layer]
@@ -101,6 +117,10 @@ class TestWordPress:
     @pytest.mark.core
     def test_wordpress_on_the_cluster_differs_from_a_single_server_only_as_documented(self) -> None:
         compare_with_reference("wordpress")
+
+    @pytest.mark.core
+    def test_requests_and_cron_share_temporary_files_that_other_users_cannot_see(self) -> None:
+        check_shared_temporary_files()
 
     def test_wordpress_pages_are_cached_until_the_page_cache_option_is_turned_off(self) -> None:
         wait_until(lambda: "X-Cache: HIT" in fetch("?on"), 30, "a new site's page is cached")

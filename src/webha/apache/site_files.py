@@ -49,6 +49,7 @@ def render_site_files(data: Settings, sizes: Sizes) -> list[File]:
         local_dir=layout.get_local_dir(site.root),
         runtime=site_php.runtime_dir,
         twig_cache=add_label(TWIG_CACHE, label),
+        temporary_dir=site.account.temporary_dir,
         gates=[add_label(path, label) for path in GATE_PATHS],
     )
     session_cleanup = render.render(
@@ -103,7 +104,12 @@ def build_site_part(name: str) -> Component:
     return Component(
         f"PHP-FPM and virtual hosts of the site {name}",
         # The configuration directory comes last, because it tells the next run that something is left.
-        files=(*apache_files, *(add_label(path, name) for path in labelled), str(Account(name).config_dir)),
+        files=(
+            *apache_files,
+            *(add_label(path, name) for path in labelled),
+            str(Account(name).temporary_dir),
+            str(Account(name).config_dir),
+        ),
         units=(add_label(fpm.SITE_UNIT, name),),
         companions=(Account(name).slice, *([SITES_SLICE] if name == FIRST_SITE else [])),
         stop=f"systemctl stop {Account(name).slice} || :",

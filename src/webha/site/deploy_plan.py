@@ -98,6 +98,7 @@ def _require_runnable_code(release: Release, data: Settings) -> None:
     require_compatible_php(archive, release.app, context.get_debian_release(), data.php_version)
     code = find_application_root(archive, release.app)
     guards.require_decided_php_settings(code, data.php_settings)
+    guards.require_readable_rules(code)
     guards.require_no_lfs_pointers(code)
 
 

@@ -144,8 +144,8 @@ class SiteInstallation(Probe[SiteState]):
                     f"AND schema_comment='{MANAGED_DATABASE_COMMENT}'\""
                 ),
                 "tables": (  # a name must not pass for one of the probe's markers
-                    f"{SQL_COMMAND} \"SELECT REPLACE(table_name, '@', '?') FROM information_schema.tables WHERE "
-                    f"table_schema='{database}'\""
+                    f"{SQL_COMMAND} \"SELECT REPLACE(table_name, '@', '?'), table_type "
+                    f"FROM information_schema.tables WHERE table_schema='{database}'\""
                 ),
                 "user": (
                     f"said=$({SQL_COMMAND} \"SELECT Priv FROM mysql.global_priv WHERE User='{user}' AND "
@@ -182,6 +182,7 @@ class SiteInstallation(Probe[SiteState]):
             primary=member.is_synced,
             database=answers["database"].text.strip() == "1",
             tables=None if tables is None else len([table for table in tables if table not in MARKER_TABLES]),
+            views=sum(line.endswith("\tVIEW") for line in answers["tables"].lines),
             installing=INSTALLING_TABLE in (tables or ()),
             importing=IMPORTING_TABLE in (tables or ()),
             app=_detect_app_name(settings, marker),

@@ -44,6 +44,7 @@ class SiteState(JsonSerializable):
     writable: tuple[str, ...] = ()  # paths of code that the web server can write to
     other_hashes: tuple[str, ...] = field(default=(), repr=False)  # present during a password change
     version: str | None = None  # application version, if the release marker records one
+    views: int = 0  # how many of the tables are views
     importing: bool = False  # a dump import is running or was interrupted
     app: str | None = None  # application that the settings file belongs to
     commit: str | None = None  # the git commit that the release was built from

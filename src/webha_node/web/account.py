@@ -40,6 +40,11 @@ class Account:
         return self.config_dir / "bin" if self.label else APACHE_BIN_DIR
 
     @property
+    def temporary_dir(self) -> Path:
+        """The directory whose ``tmp`` and ``var-tmp`` are /tmp and /var/tmp for the site's requests and its cron."""
+        return sites.add_label(Path("/var/cache/webha-tmp"), self.label)
+
+    @property
     def php_version_file(self) -> Path:
         """The file that names the PHP version of the site. Without it, the site has Debian's."""
         return self.config_dir / "php-version"

@@ -98,3 +98,18 @@ def test_cgi_scripts_count_as_sources(tmp_path):
     for name in ("form.pl", "cgi-bin/counter", "install.sh"):
         (tmp_path / name).write_text("#!/usr/bin/perl")
     assert sorted(php_sources.find_sources(tmp_path)) == [tmp_path / "cgi-bin/counter", tmp_path / "form.pl"]
+
+
+def test_files_count_as_unprotected_if_apache_would_skip_the_rule_that_denies_them(tmp_path):
+    rules = {
+        "bom": "Require all denied\r\n".encode("utf-8-sig"),
+        "wide": "deny from all".encode("utf-16"),
+        "comment": "# private\ndeny from all".encode("utf-8-sig"),
+        "plain": b"deny from all",
+    }
+    for folder, content in rules.items():
+        (tmp_path / folder / "below").mkdir(parents=True)
+        (tmp_path / folder / ".htaccess").write_bytes(content)
+        (tmp_path / folder / "below/list.txt").touch()
+    found = {path for path in php_sources.find_unprotected_files(tmp_path) if path.name == "list.txt"}
+    assert found == {tmp_path / "bom/below/list.txt", tmp_path / "wide/below/list.txt"}

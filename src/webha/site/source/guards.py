@@ -1,11 +1,14 @@
 """Refuse code that would run wrongly or unprotected on the cluster."""
 
 import re
+from codecs import BOM_UTF8
 from collections.abc import Container
+from shlex import quote
 
 from webha.formats.errors import ReleaseError
 from webha.formats.normalized_tar import ArchiveContents
 from webha.formats.site_locator import format_names
+from webha_node.site import htaccess
 
 # A prepended script is often a login check or a firewall, and without short tags a script is sent as text. PHP cuts a
 # form at max_input_vars. The others change stored times, or protect the site.
@@ -28,6 +31,22 @@ def require_decided_php_settings(code: ArchiveContents, php_settings: Container[
                         f"{name} sets {key}, but PHP takes its settings only from php_settings: add {key} there, and "
                         "deploy. If the site does not need it, remove that line"
                     )
+
+
+def require_readable_rules(code: ArchiveContents) -> None:
+    """Raise ReleaseError for a .htaccess whose encoding would make Apache skip a rule, such as a denial."""
+    for path, content in code.found.settings_files.items():
+        name = path.removeprefix(code.top)
+        if name.rpartition("/")[2] == htaccess.FILE_NAME and name in code.names:
+            if b"\0" in content:
+                raise ReleaseError(
+                    f"{name} is in UTF-16, which Apache cannot read: convert it with iconv -f UTF-16 -t UTF-8"
+                )
+            if content.startswith(BOM_UTF8):
+                raise ReleaseError(
+                    f"{name} begins with a byte-order mark, which makes Apache skip its first rule: save it as UTF-8 "
+                    f"without BOM, or run perl -pi -e 's/^\\xEF\\xBB\\xBF//' {quote(name)}"
+                )
 
 
 def require_no_lfs_pointers(code: ArchiveContents) -> None:

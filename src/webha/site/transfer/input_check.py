@@ -113,6 +113,7 @@ class InputCheck:
             )
         self._check_php(source, app)
         guards.require_decided_php_settings(code, self._data.php_settings)
+        guards.require_readable_rules(code)
         guards.require_no_lfs_pointers(code)
 
     def _check_php(self, archive: Path, app: App) -> None:

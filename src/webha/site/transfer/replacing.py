@@ -91,7 +91,8 @@ def plan_replacement(
     if dump:
         is_old = any(volume and dump.checksum in volume.imported for volume in volumes.values())
         remark = ". Warning: this is the same dump as in the last import" if is_old else ""
-        print_selection(f"database: {len(dump.tables)} tables replace the site's {state.tables}{remark}")
+        table_count = (state.tables or 0) - state.views
+        print_selection(f"database: {len(dump.tables)} tables replace the site's {table_count}{remark}")
     for what, source in uploads.items():
         difference = differences.compare_uploads(source.listing, listings[what])
         print_selection(f"{_get_title(what)}: {difference}")

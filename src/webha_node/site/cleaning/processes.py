@@ -50,6 +50,8 @@ def stop_site(application: Application, label: str) -> None:
     _remove_jobs(account, kept)
     _kill_processes(account)
     empty_folder(Path(sites.add_label(TEMPLATE_CACHE, account.label)))
+    for folder in account.temporary_dir.glob("*"):
+        empty_folder(folder)
     _reload_php(account)
     _kill_processes(account)  # workers may have started from the former opcache, and a process may have added a job
     _remove_jobs(account, kept)

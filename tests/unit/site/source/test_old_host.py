@@ -196,3 +196,12 @@ def test_setting_that_the_site_would_lose_is_refused_until_it_has_a_local_settin
 @pytest.mark.parametrize(("charset", "kept"), [("latin1", "latin1"), ("utf8", None), ("utf8mb4", None), ("", None)])
 def test_import_keeps_a_character_set_in_which_the_old_site_stored_its_text(charset, kept):
     assert parse_config(f"{CONFIG}define('DB_CHARSET', '{charset}');").salts.get("DB_CHARSET") == kept
+
+
+@pytest.mark.parametrize(
+    ("text", "cause"), [("\ufeffRequire all denied\r\n", "byte-order mark"), ("d\0e\0n\0y\0", "UTF-16.*iconv")]
+)
+def test_htaccess_of_which_apache_would_skip_a_rule_is_refused(tmp_path, text, cause):
+    for contents in read_both_forms(tmp_path, SITE | {"paid/.htaccess": text}, WORDPRESS):
+        with pytest.raises(ReleaseError, match=f"paid/.htaccess .*{cause}"):
+            guards.require_readable_rules(contents)
