@@ -122,6 +122,15 @@ class TestWordPress:
     def test_requests_and_cron_share_temporary_files_that_other_users_cannot_see(self) -> None:
         check_shared_temporary_files()
 
+    @pytest.mark.core
+    def test_php_that_a_page_starts_has_the_sites_settings(self) -> None:
+        install_page(
+            DOCROOT, "child.php", """<?php passthru('/usr/bin/php -r "echo ini_get(\\"sendmail_path\\");"');"""
+        )
+        answer = fetch("child.php", "-d", "")
+        on("nodoha", f"rm {DOCROOT}/child.php")
+        assert "/etc/webha/sites/main/sendmail -t" in answer
+
     def test_wordpress_pages_are_cached_until_the_page_cache_option_is_turned_off(self) -> None:
         wait_until(lambda: "X-Cache: HIT" in fetch("?on"), 30, "a new site's page is cached")
         run_in_wordpress("update_option('webha_page_cache', '0');")

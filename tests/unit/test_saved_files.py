@@ -95,6 +95,13 @@ def test_php_evaluates_an_expression_in_php_settings(tmp_path: Path, expression:
     assert subprocess.run(["php", "-c", tmp_path / "php.ini", "-r", code], check=False).returncode == 0
 
 
+@pytest.mark.skipif(shutil.which("php") is None, reason="no PHP here")
+def test_php_reads_none_as_a_cookies_samesite_attribute(tmp_path: Path) -> None:
+    (tmp_path / "php.ini").write_text(render("apache/php.ini.j2", settings={"session.cookie_samesite": "None"}))
+    code = "echo ini_get('session.cookie_samesite');"
+    assert subprocess.check_output(["php", "-c", tmp_path / "php.ini", "-r", code]) == b"None"
+
+
 @pytest.mark.parametrize(
     ("name", "is_refused"),
     [("админ", True), ("josé", True), ("o'neil", True), ("a" * 61, True), ("Ana M.", False), ("a@example.org", False)],

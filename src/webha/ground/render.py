@@ -13,7 +13,7 @@ def _quote_php_string(text: str) -> str:
     return "'" + text.replace("\\", "\\\\").replace("'", "\\'") + "'"
 
 
-def _quote_ini_value(value: object) -> str:
+def _quote_ini_value(value: object, name: str = "") -> str:
     """Format a value for php.ini, in single quotes if it contains characters special to the parser.
 
     An expression of PHP constants, such as E_ALL & ~E_DEPRECATED, stays unquoted, because PHP would not evaluate it
@@ -22,6 +22,8 @@ def _quote_ini_value(value: object) -> str:
     if isinstance(value, bool):
         return "On" if value else "Off"
     text = str(value)
+    if name == "session.cookie_samesite":  # without quotes, PHP reads its value None as an empty string
+        return f"'{text}'"
     operand = r"[ (~!]*(?:[A-Z_][A-Z0-9_]*|-?\d+)[ )]*"
     is_expression = re.fullmatch(rf"{operand}(?:[&|^]{operand})*", text) and text.count("(") == text.count(")")
     is_plain = is_expression or re.fullmatch(r"[A-Za-z0-9_.,:/+-]*", text)

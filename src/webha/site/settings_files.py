@@ -80,6 +80,7 @@ def render_app_scripts(
         update_check=update_check and _build_update_check(root, update_check),
         temporary=f"{root}/{TEMPORARY_DIR}",
         script=cron_script,
+        folder=cron_script.rpartition("/")[0],
         needs=f"{root}/index.php" if app.program else cron_script,
         run_as=" ".join(account.switch_user),
         account=account,
