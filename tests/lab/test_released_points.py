@@ -38,8 +38,8 @@ RELEASES = sorted(path.parent for path in Path(FOLDER).glob("*/restore-points.ta
 SHOP = {"shop": {"app": "php", "server_name": "shop.example.org"}}
 # The releases whose points have the cluster's settings, and those that differ from today's defaults.
 PULLED_SETTINGS = {
-    "d754c32c": {"failover": "document"},
-    "52516109": {"failover": "document", "site_title": "Released point"},
+    "d754c32c": {"further_sites": SHOP},
+    "52516109": {"further_sites": SHOP, "failover": "document", "site_title": "Released point"},
 }
 UPLOADS = "/gluster/sites/default/files"
 
@@ -108,7 +108,8 @@ def test_folder_is_rebuilt_from_a_restore_point_of_an_earlier_release(
     nodes = [f"--node={name}={address}" for name, address in ADDRESSES.items()]
     run_webha(tmp_path, "pull", str(folder), "--backup-target", TARGET, *nodes, "-y")
     settings = runpy.run_path(str(folder / "group_data/all.py"))
-    assert settings.items() >= PULLED_SETTINGS[release.name].items()
+    expected = PULLED_SETTINGS[release.name]
+    assert {name: settings.get(name) for name in expected} == expected
     run_webha(folder, "restore", "--live", "-y")
     assert_restored(release)
     assert "Done: nothing changed" in run_webha(folder, "deploy", "-y")

@@ -24,9 +24,13 @@ _REQUIRE_ACCOUNT_SCRIPT = (
 )
 
 
+def _list_first_site_folders(root: str, app: str) -> tuple[str, ...]:
+    return tuple(f"{root}/{name}" for name in list_inner_fences(APPS[app]))
+
+
 def list_open_folders(root: str, app: str) -> list[str]:
     """Return the first site's folders that exist, and are not yet closed to other sites."""
-    paths = tuple(f"{root}/{name}" for name in list_inner_fences(APPS[app]))
+    paths = _list_first_site_folders(root, app)
     states = read_or_refuse(Directories, paths=paths)
     return [path for path in paths if states[path] not in (None, f"{FENCE_MODE:o} {WEB_SERVER_USER}:{_FIRST_USER}")]
 
@@ -38,15 +42,16 @@ def fence_first_site(root: str, app: str) -> Commands:
     + root: mount point of the volume
     + app: name of the application
     """
-    folders = list_open_folders(root, app)
-    if not folders:
+    if not list_open_folders(root, app):
         host.noop("the first site's folders are closed to other sites")
         return
     all_nodes = NodeRunner(root=root)
     yield shell.build_script(_REQUIRE_ACCOUNT_SCRIPT, _FIRST_USER)
     if (yield from run_or_refuse(partial(call_with_progress, all_nodes, host.name, protocol.HandOverFiles()))):
         close = f'chown {WEB_SERVER_USER}:{_FIRST_USER} "$folder"; chmod 00{FENCE_MODE:o} "$folder"'
-        yield shell.build_script(f"for folder; do {close}; done", *folders)
+        # The handover has also changed the owner of the folders that were closed already.
+        folders = _list_first_site_folders(root, app)
+        yield shell.build_script(f'for folder; do [ ! -d "$folder" ] || {{ {close}; }}; done', *folders)
 
 
 @operation()
