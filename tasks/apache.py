@@ -24,15 +24,15 @@ if context.is_cluster_node():
     nodes = deployment.start_step("apache")
     data = context.get_settings()
     debian = context.get_debian_release()
-    context.get_run().includes_apache_step = True
+    context.get_run().includes_apache_step = True  # later steps may rely on the sites' services
 
     # Compare the settings with what the nodes have. These checks change nothing.
     for settings in context.iterate_sites():
         preflight.require_same_application(settings)
 
-    removals = read_removals(data)
+    removals = read_removals(data)  # sites and services that have left the settings
     if context.is_first_node():
-        upload_links.announce_foreign_links(data)
+        upload_links.announce_foreign_links(data)  # symlinks among the uploads that Apache will not follow
     php.check_settings(data)
     certificate = files.load_site_certificate(data)
     custom_chain = https.read_custom_chain(data, certificate)
@@ -41,14 +41,14 @@ if context.is_cluster_node():
     sizes = read_sizes(data)
     summary.report_sizes(host.name, describe_sizes(sizes))
 
-    # If render_on_all_nodes was turned off, the active node takes those pages back before PHP changes.
+    # If render_on_all_nodes was turned off, only the active node runs PHP again, before PHP changes.
     proxy.stop_unwanted_sharing(data, removals)
 
     # §2.2.1: install Apache and PHP. Pacemaker starts Apache later, in tasks/vip.py.
     machine.packages(name="Apache: packages", names=get_packages_by_layer(data)["apache"])
     php_version.install_php_packages("Apache", data)
     log_directories(name="Apache: log folder", path=manifest.TMPFILES, task="apache", folders=manifest.TMPFILES_DIRS)
-    install_programs("Apache", nodes)
+    install_programs("Apache", nodes)  # this package's helper programs, which later operations call
 
     # Give each site its own account and PHP-FPM, before Apache sends requests to it.
     php.create_site_accounts(data)
@@ -75,13 +75,13 @@ if context.is_cluster_node():
     # Apache now runs the new virtual hosts. The following changes had to wait for that.
     proxy.remove_unused_proxy(removals)
     object_cache.run_servers(data, sizes, debian)
-    php.close_first_site(data)
+    php.close_first_site(data)  # to other sites' accounts
     php.start_health_php(data, debian)
-    php.activate_pending_changes(data)
+    php.activate_pending_changes(data)  # reload PHP-FPM and Apache if the lines above require it
     php_version.switch_versions(debian)
-    site_folders.publish_writable_folders(data)
+    site_folders.publish_writable_folders(data)  # link them, now that Apache runs no script in them
     https.configure_acme(data, nodes)
 
     # Remove what belongs to features that are off.
-    php.remove_unused_blocks()
+    php.remove_unused_blocks()  # firewall rules that kept a staging or quiet site from calling out
     php.remove_unused_files(data)
