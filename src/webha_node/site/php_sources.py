@@ -12,7 +12,7 @@ from fnmatch import translate
 from pathlib import Path
 
 from webha_node.site import htaccess, layout
-from webha_node.system.files import read_text_or_empty, sync_file_system
+from webha_node.system.files import sync_file_system
 
 LINK_NAME = ".webha-sources"  # in the DocumentRoot; it leads to a tree with an empty file for each source
 _MARKERS_DIR_NAME = ".source-markers"  # next to the DocumentRoot; it holds one such tree per release
@@ -27,7 +27,7 @@ def ensure_markers(root: Path, release: str) -> Path:
         partial_dir = folder.with_name(f".{release}.part")
         partial_dir.mkdir(parents=True, exist_ok=True)
         _, served_dir = layout.detect_app_and_served_dir(layout.get_release_dir(root, release))
-        for source in (*find_sources(served_dir), *find_unprotected_files(served_dir)):
+        for source in find_sources(served_dir):
             marker = partial_dir / source.relative_to(served_dir)
             marker.parent.mkdir(parents=True, exist_ok=True)
             marker.touch()
@@ -42,14 +42,20 @@ def remove_markers(root: Path, release: str) -> None:
 
 
 def find_sources(folder: Path) -> Iterator[Path]:
-    """Yield the scripts in a cgi-bin, and those to which a .htaccess in or below ``folder`` gives a handler."""
+    """Yield the scripts in a cgi-bin, and those to which a .htaccess in or below ``folder`` gives a handler.
+
+    Also yield all files in a subfolder whose denial Apache would skip. Links to the volume are not entered.
+    """
     inherited: dict[str, list[str]] = {}
     for parent, _, names in os.walk(folder):
         patterns = inherited[parent] = list(inherited.get(str(Path(parent).parent), ()))
         patterns += [""] * (Path(parent).name == "cgi-bin")
         rules = Path(parent, htaccess.FILE_NAME)
         if htaccess.FILE_NAME in names and rules.is_file():
-            patterns += list_handler_patterns(rules.read_text(encoding="utf-8-sig", errors="replace"))
+            text = rules.read_text(encoding="utf-8", errors="replace")
+            patterns += list_handler_patterns(text.removeprefix("\ufeff"))
+            if rules.parent != folder and _has_skipped_denial(text):
+                yield from filter(Path.is_file, rules.parent.rglob("*"))
         for name in names if patterns else ():
             path = Path(parent, name)
             is_handled = not _RUNS_AS_PHP.search(name) and any(_is_match(pattern, name) for pattern in patterns)
@@ -57,13 +63,10 @@ def find_sources(folder: Path) -> Iterator[Path]:
                 yield path
 
 
-def find_unprotected_files(folder: Path) -> Iterator[Path]:
-    """Yield the files below a .htaccess whose encoding makes Apache skip a denial. Only old releases can have one."""
-    for rules in filter(Path.is_file, folder.glob(f"*/**/{htaccess.FILE_NAME}")):
-        text = read_text_or_empty(rules)
-        skipped_line = text[1:].partition("\n")[0] if text.startswith("\ufeff") else ""
-        if "\0" in text or htaccess.has_access_rules(skipped_line):
-            yield from filter(Path.is_file, rules.parent.rglob("*"))
+def _has_skipped_denial(text: str) -> bool:
+    """Return True if a .htaccess file's encoding may make Apache skip a denial. Only old releases can have one."""
+    skipped_line = text[1:].partition("\n")[0] if text.startswith("\ufeff") else ""
+    return "\0" in text or htaccess.has_access_rules(skipped_line)
 
 
 def list_handler_patterns(text: str) -> Iterator[str]:

@@ -111,5 +111,6 @@ def test_files_count_as_unprotected_if_apache_would_skip_the_rule_that_denies_th
         (tmp_path / folder / "below").mkdir(parents=True)
         (tmp_path / folder / ".htaccess").write_bytes(content)
         (tmp_path / folder / "below/list.txt").touch()
-    found = {path for path in php_sources.find_unprotected_files(tmp_path) if path.name == "list.txt"}
+    (tmp_path / "volume-link").symlink_to("bom")
+    found = {path for path in php_sources.find_sources(tmp_path) if path.name == "list.txt"}
     assert found == {tmp_path / "bom/below/list.txt", tmp_path / "wide/below/list.txt"}
