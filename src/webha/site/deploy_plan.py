@@ -97,9 +97,7 @@ def _require_runnable_code(release: Release, data: Settings) -> None:
     archive = Path(release.archive).expanduser()
     require_compatible_php(archive, release.app, context.get_debian_release(), data.php_version)
     code = find_application_root(archive, release.app)
-    guards.require_decided_php_settings(code, data.php_settings)
-    guards.require_readable_rules(code)
-    guards.require_no_lfs_pointers(code)
+    guards.require_safe_code(code, data.php_settings)
 
 
 def _build_git_release(data: Settings, volume: ReleaseState | None) -> Release | None:

@@ -20,6 +20,13 @@ _GUARD_PATTERN = re.compile(
 )
 
 
+def require_safe_code(code: ArchiveContents, php_settings: Container[str]) -> None:
+    """Raise ReleaseError if the code fails any check of this module."""
+    require_decided_php_settings(code, php_settings)
+    require_readable_rules(code)
+    require_no_lfs_pointers(code)
+
+
 def require_decided_php_settings(code: ArchiveContents, php_settings: Container[str]) -> None:
     """Raise ReleaseError if the code relies on a PHP setting in a file that PHP ignores here."""
     for path, content in code.found.settings_files.items():

@@ -112,9 +112,7 @@ class InputCheck:
                 "logged out. To avoid that, put a copy of the file beside wp-settings.php"
             )
         self._check_php(source, app)
-        guards.require_decided_php_settings(code, self._data.php_settings)
-        guards.require_readable_rules(code)
-        guards.require_no_lfs_pointers(code)
+        guards.require_safe_code(code, self._data.php_settings)
 
     def _check_php(self, archive: Path, app: App) -> None:
         if chosen := self._data.php_version:
