@@ -1,0 +1,1 @@
+"""The benchmark of the page cache with realistic visitors: ``script/bench real-visitors``."""
