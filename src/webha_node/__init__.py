@@ -15,6 +15,7 @@ PROGRAMS = {
     "inspection": "webha_node.monitor.inspector",
     "bricks": "webha_node.bricks.program",
     "capacity": "webha_node.monitor.capacity",
+    "compress": "webha_node.site.compression",
     "console": "webha_node.site.console",
     "copy": "webha_node.site_copy.program",
     "logs": "webha_node.monitor.logs",

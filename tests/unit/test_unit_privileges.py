@@ -20,6 +20,7 @@ UNITS = [
 # an administrator's command would. "release" runs in a transient unit, whose sandbox webha_node.site.fetch sets.
 WITHOUT_A_UNIT = {
     "paths",
+    "compress",
     "console",
     "copy",
     "logs",

@@ -8,7 +8,13 @@ from typing import ClassVar
 
 from webha.apache import folder_guards, limits, manifest
 from webha.apache.networks import format_networks, list_direct_networks
-from webha.apache.owner_rules import add_auth_merging, find_mount_rule, translate_cache_exclusions
+from webha.apache.owner_rules import (
+    add_auth_merging,
+    can_use_compressed_roots,
+    find_mount_rule,
+    list_redirected_patterns,
+    translate_cache_exclusions,
+)
 from webha.ground.inventory import Node, get_cluster_subnet
 from webha.proxy.files import list_services
 from webha.secrets import certificates, keys
@@ -17,6 +23,7 @@ from webha_node.acme.dns_check import CHALLENGE_DIR
 from webha_node.acme.program import LOCAL_BUNDLE_PATH
 from webha_node.gluster.verification import COMPLETE_MARKER_PATH
 from webha_node.monitor.page import live
+from webha_node.site import compressed_roots as compressed
 from webha_node.site import htaccess, writable
 from webha_node.site.apps import App
 from webha_node.site.brick_root import (
@@ -71,7 +78,11 @@ class Folders:
     writable_pattern: str
     served_pattern: str  # the same without the private folders
     mount_reason: str  # the part of apache_rules that keeps Apache from reading uploads in the brick root, or ""
+    compressed_roots: Mapping[str, Path]  # by content coding; empty if apache_rules might not apply there
+    compressed_marker: Path
+    redirected_patterns: Sequence[str]  # of the URL paths that apache_rules may redirect
 
+    compressed_pattern: ClassVar = compressed.PATH_PATTERN
     complete_marker: ClassVar = COMPLETE_MARKER_PATH
     suspect_pattern: ClassVar = folder_guards.SUSPECT_PATTERN
     harmless_pattern: ClassVar = folder_guards.HARMLESS_PATTERN
@@ -142,6 +153,7 @@ def build_folders(data: Settings, rules: str) -> Folders:
     writable_folders = list_writable_folders(data)
     private = {folder for folder, kind in data.site.writable_folders.items() if kind not in writable.SERVED_KINDS}
     rule = find_mount_rule(rules, str(webroot), writable_folders)
+    codings = compressed.COMMANDS if can_use_compressed_roots(rules, str(webroot)) else ()
     return Folders(
         webroot=webroot,
         brick_root=get_brick_root(webroot),
@@ -151,6 +163,9 @@ def build_folders(data: Settings, rules: str) -> Folders:
         writable_pattern=build_folder_pattern(writable_folders),
         served_pattern=build_folder_pattern(folder for folder in writable_folders if folder not in private),
         mount_reason=f"apache_rules has the rule {rule}" if rule else "",
+        compressed_roots={coding: compressed.get_compressed_root(webroot, coding) for coding in codings},
+        compressed_marker=webroot.with_name(compressed.READY_FILE),
+        redirected_patterns=list_redirected_patterns(rules),
     )
 
 

@@ -132,6 +132,7 @@ def list_packages(data: Settings) -> tuple[str, ...]:
     has_wordpress = any(site.app.family == "wordpress" for site in data.sites)
     app_packages = ("php-imagick",) * has_wordpress  # Site Health asks for it
     app_packages += ("nftables", "msmtp")  # for a quiet site, and for mail
+    app_packages += ("brotli",)  # for the copies of styles and scripts
     return tuple(dict.fromkeys((*data.apache_packages, "php-fpm", *app_packages, *acme_packages)))
 
 

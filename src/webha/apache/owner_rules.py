@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from fnmatch import fnmatchcase
 from posixpath import normpath
 
-from webha_node.site import brick_rules
+from webha_node.site import brick_rules, compressed_roots
 
 _SECTION_START = re.compile(r"\s*<(\w+)\s*(.*?)\s*>\s*$", re.DOTALL)
 _LOGICAL_LINE = re.compile(r"(?:.*\\\n)*.*\n?")
@@ -98,6 +98,24 @@ def find_mount_rule(rules: str, webroot: str, writable_folders: Sequence[str]) -
         elif name in _OPAQUE_DIRECTIVES or (name == "rewriterule" and _PASSTHROUGH_FLAG.search("".join(flags))):
             return line
     return brick_rules.find_path_dependent_rule(rules)
+
+
+def can_use_compressed_roots(rules: str, webroot: str) -> bool:
+    """Return True if the rules have the same effect on compressed copies as on their originals (decision 0058)."""
+    has_handler = re.search(r"(?im)^\s*(SetHandler|AddHandler|Action|ProxyPass\w*)\s", rules)
+    return not (has_handler or find_mount_rule(rules, webroot, ["*"]) or compressed_roots.find_conflicting_rule(rules))
+
+
+def list_redirected_patterns(rules: str) -> list[str]:
+    """Return patterns that cover the URL paths of all Redirect directives. A rewrite rule would take precedence."""
+    patterns = []
+    for _, name, (first, second, *_) in brick_rules.parse_directives(rules):
+        path = second if re.fullmatch(r"(?i)\d+|permanent|temp|seeother|gone", first) else first
+        if name == "redirectmatch":
+            patterns.append("^" if re.search(r"[\s\"']|\\\\", path) else path)  # mod_rewrite has its own quoting
+        elif name.startswith("redirect") and path.startswith(("/", "$")):
+            patterns.append("^" + re.split(r"[^\w/-]|//", path)[0])  # a prefix that needs no quoting
+    return list(dict.fromkeys(patterns))
 
 
 def _overlaps_folder(url: str, folders: Iterable[str]) -> bool:

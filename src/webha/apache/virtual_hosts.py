@@ -15,7 +15,7 @@ from webha.run.context import call_or_abort, get_current_node
 from webha.secrets import certificates
 from webha.settings.schema import Settings
 from webha.site import private_files
-from webha_node.site import htaccess, php_sources, writable
+from webha_node.site import compressed_roots, htaccess, php_sources, writable
 from webha_node.site.brick_root import BRICK_ROOT_SUFFIX
 from webha_node.site.webroot import get_document_root
 
@@ -86,11 +86,12 @@ def render_server_configuration(data: Settings, sizes: Sizes) -> dict[str, str]:
         threads_per_process=THREADS_PER_PROCESS,
     )
     webroot = str(get_document_root(data.site.root))
+    twins = "|".join((BRICK_ROOT_SUFFIX, *(f"-{coding}" for coding in compressed_roots.COMMANDS)))
     protection = render.render(
         "apache/webha-protection.conf.j2",
-        # Each request is matched against the sections of all sites, so the brick root shares those of the web root.
+        # Each request is matched against the sections of all sites, so the web root shares its own with its twins.
         docroots={
-            f"{webroot}*": f"{re.escape(webroot)}(?:{BRICK_ROOT_SUFFIX})?",
+            f"{webroot}*": f"{re.escape(webroot)}(?:{twins})?",
             data.site.root: re.escape(data.site.root),
         },
         app=data.site.app.family,

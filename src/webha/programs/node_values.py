@@ -12,7 +12,7 @@ from webha_node.bricks import model as bricks
 from webha_node.failover import departure, guard, public_link, ready, self_isolation
 from webha_node.gluster import docroot, healing
 from webha_node.monitor import capacity, node_checks
-from webha_node.site import fetch
+from webha_node.site import compression, fetch
 from webha_node.site.model import Site
 from webha_node.system import ssh_ports
 from webha_node.upkeep import values as upkeep
@@ -34,6 +34,7 @@ def build_node_values(name: str, nodes: dict[str, str], settings: Settings, time
     yield departure.Values(name, vip, grace)
     yield docroot.Values(volume, brick, root, unit, vip, nodes, name, grace)
     yield fetch.Values(site.root)
+    yield compression.Values(site.root)
     yield guard.Values(
         *(name, nodes, vip, timers.guard_patience, timers.detection, confirm, vip6, active_port),
         evicts=int(settings.evict_slow_node),

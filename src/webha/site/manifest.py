@@ -14,6 +14,7 @@ from webha_node.site.application import RESTORE_PID_FILE
 from webha_node.site.apps import APPS, App
 from webha_node.site.cleaning import processes
 from webha_node.site.code_repair import SET_ASIDE_DIR
+from webha_node.site.compression import COMPRESSION_UNIT
 from webha_node.site.fetch import FETCH_UNIT
 from webha_node.site.layout import LOCAL_RELEASES_DIR
 from webha_node.site.local_releases import PROGRESS_FILE
@@ -79,7 +80,7 @@ MOUNT_WITH_LOCAL_RELEASES = replace(
         str(DRAIN_PID_FILE),
         *map(str, (COMMAND_PROGRESS_FILE, SERVICE_PROGRESS_FILE)),
     ),
-    stop=f"{DOCROOT_MOUNT.stop}; systemctl stop {FETCH_UNIT} 2>/dev/null || :",
+    stop=f"{DOCROOT_MOUNT.stop}; systemctl stop {FETCH_UNIT} {COMPRESSION_UNIT} 2>/dev/null || :",
 )
 
 
@@ -103,5 +104,5 @@ def build_scripts_part(name: str) -> Component:
             *(f"{mode.LOCAL_DIR}/{name}.{kind}" for kind in ("json", "quiet")),
         ),
         # These fetch the code again for as long as they know the site. Their timer starts them again.
-        stop=f"rm -f {description}; systemctl stop {KEEPER_SERVICE} {FETCH_UNIT} 2>/dev/null || :",
+        stop=f"rm -f {description}; systemctl stop {KEEPER_SERVICE} {FETCH_UNIT} {COMPRESSION_UNIT} 2>/dev/null || :",
     )

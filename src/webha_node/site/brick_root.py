@@ -79,7 +79,7 @@ def _adapt_rules(texts: Mapping[PurePosixPath, str], document_root: Path) -> dic
     if relative_rule := brick_rules.find_relative_rule(texts.get(_TOP_LEVEL_FILE, "")):
         files[_TOP_LEVEL_FILE] = f"RewriteBase /\n{files[_TOP_LEVEL_FILE]}"  # the owner's own comes later, and wins
         files[PurePosixPath(RELATIVE_RULE_FILE)] = f"{relative_rule}\n"
-    if reasons := [*_list_htaccess_reasons(texts, relative_rule), *_list_unmanaged_reasons(document_root)]:
+    if reasons := [*_list_htaccess_reasons(texts, relative_rule), *list_unmanaged_reasons(document_root)]:
         files[PurePosixPath(MOUNT_REASON_FILE)] = f"{reasons[0]}\n"
     return files
 
@@ -95,7 +95,7 @@ def _list_htaccess_reasons(texts: Mapping[PurePosixPath, str], relative_rule: st
             yield f"{path} inherits the rule {relative_rule}"
 
 
-def _list_unmanaged_reasons(document_root: Path) -> Iterator[str]:
+def list_unmanaged_reasons(document_root: Path) -> Iterator[str]:
     """Name the hand-made configuration files that may have a <Directory> section for the DocumentRoot."""
     for path in sorted((APACHE_DIR / "apache2.conf", *APACHE_DIR.glob("conf-enabled/*.conf"))):
         with suppress(FileNotFoundError):

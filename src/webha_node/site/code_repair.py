@@ -10,8 +10,8 @@ from collections.abc import Iterator
 from pathlib import Path
 from shlex import quote
 
-from webha_node.site import file_list, hard_links, layout, local_releases, web_server, writable
-from webha_node.site.webroot import LINK_DIRS_NAME
+from webha_node.site import compressed_roots, file_list, hard_links, layout, local_releases, web_server, writable
+from webha_node.site.webroot import LINK_DIRS_NAME, get_document_root
 from webha_node.system import files
 from webha_node.system.hints import TaskHint
 from webha_node.system.sites import get_site_path
@@ -64,6 +64,7 @@ def repair_current_release(root: Path) -> Path | None:
         if release and suspects:
             files.sync_file_system(release_dir)
             (local_dir / f"{release}.json").touch()
+        compressed_roots.withdraw_copies(get_document_root(root))
     web_server.reload_with_current_release(root)
     return set_aside_dir if set_aside_dir.exists() else None
 

@@ -1,13 +1,14 @@
 """The program of webha-docroot.service: it keeps the volume mounted, and this node on the current release.
 
 It fetches the release if this node's disk lacks it, and reloads Apache if an interrupted release switch did not.
-It also starts the comparisons of the bricks, and resumes the healing of its brick if that has stalled.
+It also starts the compression of styles and scripts and the comparisons of the bricks, and resumes the healing of its
+brick if that has stalled.
 """
 
 from webha_node.bricks import model, schedule
 from webha_node.gluster import docroot
 from webha_node.gluster.docroot import Values
-from webha_node.site import fetch, layout, local_releases, mode, web_server
+from webha_node.site import compression, fetch, layout, local_releases, mode, web_server
 from webha_node.system import behind
 from webha_node.system.threads import start_isolated_thread
 
@@ -39,6 +40,7 @@ def switch_to_current_release(keeper: docroot.DocrootKeeper) -> None:
         except (layout.LayoutError, OSError, ValueError) as error:
             print(f"cannot switch to the current release of {root}: {error}")
             is_current = False
+    compression.start_unit_if_due(keeper.values.root, docroot.TIMER_UNIT, keeper.run_command)
     ban = behind.Ban(behind.RELEASE, keeper.values.name)
     if is_current and ban in bans and ban._replace(kind=behind.RUN) not in bans:
         print("this node has caught up with the commands that it missed")

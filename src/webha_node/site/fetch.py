@@ -16,7 +16,7 @@ from webha_node.site.model import list_further_sites
 
 FETCH_UNIT = "webha-release.service"  # transient unit that unpacks the current release on this node
 FETCH_STALL_SECONDS = 1800  # without read progress; the final sync may take long on a slow disk
-_FETCH_SANDBOX = (
+UNIT_SANDBOX = (
     "NoNewPrivileges=yes",
     "CapabilityBoundingSet=CAP_DAC_OVERRIDE CAP_KILL",
     "RestrictAddressFamilies=AF_UNIX",
@@ -44,7 +44,7 @@ def start_fetch_unit(part_of: str, run: Callable[..., subprocess.CompletedProces
         return
     process = run(
         *("systemd-run", "--quiet", "--collect", f"--unit={FETCH_UNIT}", "--description=Unpack the site's release"),
-        *(f"--property={setting}" for setting in (f"PartOf={part_of}", *_FETCH_SANDBOX)),
+        *(f"--property={setting}" for setting in (f"PartOf={part_of}", *UNIT_SANDBOX)),
         *(sys.executable, "-Iu", sys.argv[0], "release"),
     )
     problem = process.stderr.strip() if process.returncode != 0 else ""

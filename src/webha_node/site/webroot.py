@@ -13,7 +13,16 @@ from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
 
-from webha_node.site import brick_root, closure, former_releases, htaccess, layout, php_sources, writable
+from webha_node.site import (
+    brick_root,
+    closure,
+    compressed_roots,
+    former_releases,
+    htaccess,
+    layout,
+    php_sources,
+    writable,
+)
 from webha_node.system.files import hold_local_lock, read_text_or_empty, write_atomically
 
 LINK_NAME = "www"  # name of the symlink, in the directory of local releases
@@ -45,6 +54,7 @@ def update_document_root(root: Path) -> None:
             targets = dict(list_link_targets(root, release))
             targets[php_sources.LINK_NAME] = php_sources.ensure_markers(root, release)
             _sync_symlinks(target, _adapt_htaccess(root, release, targets))
+        compressed_roots.withdraw_outdated_copies(get_document_root(root), target)
         if not get_document_root(root).is_symlink() or get_document_root(root).readlink() != target:
             layout.replace_symlink(get_document_root(root), str(target))
         former_releases.link_names(root)

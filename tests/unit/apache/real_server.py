@@ -33,6 +33,7 @@ from webha_node.failover import stall_probe
 from webha_node.gluster.verification import COMPLETE_MARKER_PATH
 from webha_node.monitor.page import live
 from webha_node.site.closure import get_local_marker
+from webha_node.site.compressed_roots import READY_FILE
 from webha_node.site.webroot import get_document_root
 from webha_node.system.vip import HANDOVER_MARKER_PATH
 from webha_node.web.account import Account
@@ -62,6 +63,7 @@ _DEBIAN_DEFAULT_MODULES = (
 _MODULES = (*_DEBIAN_DEFAULT_MODULES, "access_compat", "filter", "deflate", "rewrite", "headers", "expires", "status")
 _PATHS = (
     get_document_root(),
+    get_document_root().with_name(READY_FILE),
     get_local_marker(VOLUME),
     VOLUME,
     SITE_CERTIFICATE_PATH,

@@ -56,7 +56,7 @@ def test_combined_package_installation_covers_the_packages_of_every_deploy_step(
 @pytest.mark.parametrize("step", ["firewall", "galera", "apache", "cluster", "gluster"])
 def test_deploy_step_run_on_its_own_installs_its_packages(step):
     (names,) = record_packages(f"tasks/{step}.py").values()
-    extra_packages = {"firewall": {"python3"}, "apache": {"php-fpm", "haproxy", "socat", "msmtp", "nftables"}}
+    extra_packages = {"firewall": {"python3"}, "apache": {"php-fpm", "haproxy", "socat", "msmtp", "nftables", "brotli"}}
     assert names == set(DEFAULTS[f"{step}_packages"]) | extra_packages.get(step, set())
 
 
