@@ -74,7 +74,7 @@ def main() -> None:
             result["main"] = replay.run_period(trace, 0, seconds)
             if menu_seconds:
                 result["after_menu_change"] = replay.run_period(trace, seconds, seconds + menu_seconds)
-        result["examples"] = replay.examples
+        result |= {"examples": replay.examples, "miss_reasons": replay.miss_reasons}
     print_result(result, arguments.json)
 
 

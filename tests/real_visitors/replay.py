@@ -2,16 +2,19 @@
 
 import sys
 import time
+from collections import Counter
 from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
+from dataclasses import replace
 from functools import partial
+from http import HTTPStatus
 
 from lab.layout import LabError
 from tests.real_visitors.client import Client
 from tests.real_visitors.content import Page, Versions, run_action
 from tests.real_visitors.judge import Judge
 from tests.real_visitors.results import Result, Sample, format_progress, summarize_period
-from tests.real_visitors.servers import Server
+from tests.real_visitors.servers import CLUSTER, TRELLIS, Server
 from tests.real_visitors.trace import CRAWLER, DESKTOP, LANGUAGES, Change, Visit
 
 MAX_CONCURRENT_VISITS, MAX_EXAMPLES, IDLE_TIMEOUT_SECONDS = 8, 3, 900
@@ -27,16 +30,18 @@ class Replay:
     def __init__(self, servers: Sequence[Server], versions: Versions) -> None:
         self._servers, self._judge = list(servers), Judge(versions)
         self._clients: dict[tuple[str, int], Client] = {}
+        self.miss_reasons = Counter[str]()  # the cluster's
         self.examples: dict[str, list[str]] = {}  # by server and problem
 
     def warm_up(self, pages: Sequence[Page]) -> Result:
-        """Request every page from every server, including Trellis, which serves expired pages for up to an hour."""
+        """Request every page from every server, except from Trellis, which would forget them within 30 s."""
         result: Result = {}
         for server in self._servers:
-            log(f"requesting {len(pages)} pages from {server.name}")
+            requested = pages[:20] if server.name == TRELLIS else pages  # a few fill its opcache
+            log(f"requesting {len(requested)} pages from {server.name}")
             before = server.read_cpu_seconds()
             with ThreadPoolExecutor(2) as pool:
-                list(pool.map(partial(self._warm_page, server), pages))
+                list(pool.map(partial(self._warm_page, server), requested))
             is_idle = server.wait_until_idle(IDLE_TIMEOUT_SECONDS)
             result[server.name] = {"php_cpu_s": round(server.read_cpu_seconds() - before, 1), "became_idle": is_idle}
         return result
@@ -84,8 +89,15 @@ class Replay:
         first = turn % len(self._servers)
         for server in self._servers[first:] + self._servers[:first]:
             client = self._clients.setdefault((server.name, visit.session), server.connect(visit.session))
-            answer = client.request(visit.page.path + visit.query, visit.headers, cookies=visit.cookies)
+            request = partial(client.request, visit.page.path + visit.query, visit.headers, cookies=visit.cookies)
+            if (
+                answer := request()
+            ).status == HTTPStatus.TEMPORARY_REDIRECT:  # to the same URL, which a browser follows
+                repeated = request()
+                answer = replace(repeated, first_byte_seconds=answer.first_byte_seconds + repeated.first_byte_seconds)
             problem, description = self._judge.find_problem(visit, answer) or ("", "")
+            if server.name == CLUSTER and not server.is_hit(answer):
+                self.miss_reasons[answer.get_header("X-Cache-Reason") or "none given"] += 1
             is_person = visit.session != CRAWLER
             samples.append(Sample(server.name, is_person, server.is_hit(answer), answer.first_byte_seconds, problem))
             if problem and len(examples := self.examples.setdefault(f"{server.name} {problem}", [])) < MAX_EXAMPLES:

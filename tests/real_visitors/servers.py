@@ -21,8 +21,9 @@ NAMES = CLUSTER, TRELLIS, SPINUPWP = "cluster", "trellis", "spinupwp"
 _PEER_RULES = {
     TRELLIS: (
         "1h",
-        "fastcgi_cache_valid 30s; fastcgi_cache_lock on; fastcgi_cache_background_update on; "
-        "fastcgi_cache_use_stale updating error timeout invalid_header http_500;",
+        # Since its pull request 1642, Trellis serves no expired page while it renders the new one.
+        "fastcgi_cache_valid 30s; fastcgi_cache_lock on; "
+        "fastcgi_cache_use_stale error timeout invalid_header http_500;",
     ),
     SPINUPWP: ("1d", "fastcgi_cache_valid 1d; fastcgi_cache_use_stale error timeout invalid_header http_500;"),
 }
@@ -90,8 +91,8 @@ class Server:
         return Client(self.node, f"127.1.{visitor // 250 % 250}.{visitor % 250 + 1}", f"https://{self.host}", self.port)
 
     def is_hit(self, answer: Answer) -> bool:
-        """Whether the visitor did not wait for PHP. For nginx, that includes the expired pages that it serves."""
-        return answer.get_header("X-Cache").startswith("HIT" if self.name == CLUSTER else ("HIT", "STALE", "UPDATING"))
+        """Whether the visitor did not wait for a render."""
+        return answer.get_header("X-Cache").startswith("HIT")
 
     def read_cpu_seconds(self) -> float:
         unit = f"webha-php@{self.site.name}" if self.name == CLUSTER else f"{self._label}-php"

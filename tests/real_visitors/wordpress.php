@@ -47,7 +47,7 @@ function create_item(string $type, int $number, int $category): WP_Post {
 function create_content(int $page_count): array {
     global $wp_rewrite, $wpdb;
     $plugin = 'woocommerce/woocommerce.php';
-    if (get_option('active_plugins') !== [$plugin] || get_option('permalink_structure') !== '/%postname%/') {
+    if (array_values(get_option('active_plugins')) !== [$plugin] || get_option('permalink_structure') !== '/%postname%/') {
         deactivate_plugins(array_diff(get_option('active_plugins'), [$plugin]));
         $wp_rewrite->set_permalink_structure('/%postname%/');
         is_wp_error(activate_plugin($plugin)) && exit("the site's code lacks WooCommerce");
