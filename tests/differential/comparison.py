@@ -8,7 +8,7 @@ from tests.differential.client import Request, Response
 
 # These describe the connection, the server or the time, and not the answer.
 _IGNORED_HEADERS = re.compile(
-    r"date|server|connection|keep-alive|upgrade|transfer-encoding|content-length|age|x-cache|x-webha-.*"
+    r"date|server|connection|keep-alive|upgrade|transfer-encoding|content-length|age|x-cache(-reason)?|x-webha-.*"
     r"|x-drupal-(dynamic-)?cache"
 )
 _TIMED_HEADERS = ("etag", "last-modified", "expires")  # only their presence is compared

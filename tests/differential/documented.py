@@ -38,7 +38,9 @@ RULES: dict[str, tuple[Rule, ...]] = {
         Rule("expires", "", "present", r"\.(txt|js)\b|\{styles\}"),
     ),
     "Cached pages": (
-        Rule("cache-control", r"max-age=\d+, public", "", "^visitor GET"),
+        Rule("cache-control", "max-age=1", request="^visitor GET"),
+        Rule("etag", "present", "", "^visitor GET"),
+        Rule("expires", "", "present", "^visitor GET"),
         Rule("vary", "Cookie", "", "^visitor GET"),
     ),
     "Other anonymous pages": (

@@ -20,7 +20,7 @@ from selenium.webdriver.support.wait import WebDriverWait
 from lab.patience import scale_timeout
 from tests.lab.nodes import ROOT, VIP
 
-CACHE_SECONDS = 5
+CACHE_SECONDS = 1
 needs_chromium = pytest.mark.skipif(not shutil.which("chromedriver"), reason="needs Debian's package chromium-driver")
 _READ_CACHE_HEADER = "return fetch('/', {cache: 'no-store'}).then(response => response.headers.get('X-Cache'))"
 _POST_TO_WORDPRESS = """const [path, body] = arguments;
@@ -106,13 +106,14 @@ def check_site(application: type[Drupal | WordPress]) -> None:
 
         anonymous.delete_all_cookies()  # WordPress's login page has set one
         anonymous.read_page("/")
-        headers = [anonymous.execute_script(_READ_CACHE_HEADER) for _ in range(3)]
-        assert any(str(header).startswith("HIT") for header in headers), f"the front page is not cached: {headers}"
+        deadline = time.monotonic() + 60
+        while not str(anonymous.execute_script(_READ_CACHE_HEADER)).startswith("HIT"):
+            assert time.monotonic() < deadline, "the front page is not cached"
+            time.sleep(0.5)
         title = f"News {secrets.token_hex(4)}"
         admin.publish_post(title)
         time.sleep(CACHE_SECONDS)
-        anonymous.refresh()  # Drupal lets the browser keep its own copy for a minute
-        assert title in anonymous.page_source, "the new post is not public after the cache's lifetime"
+        assert title in anonymous.read_page("/"), "the new post is not public after a second"
 
 
 if __name__ == "__main__":

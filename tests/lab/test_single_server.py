@@ -134,7 +134,8 @@ class TestWordPress:
     def test_wordpress_pages_are_cached_until_the_page_cache_option_is_turned_off(self) -> None:
         wait_until(lambda: "X-Cache: HIT" in fetch("?on"), 30, "a new site's page is cached")
         run_in_wordpress("update_option('webha_page_cache', '0');")
-        assert "X-Cache: HIT" not in fetch("?off") + fetch("?off")
+        time.sleep(1)
+        assert "X-Cache: HIT" not in "".join(fetch("?on") for _ in range(4))
 
     def test_wordpress_plugin_files_reach_all_nodes_and_plugin_backups_are_not_served(self) -> None:
         run_in_wordpress(

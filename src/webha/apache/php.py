@@ -49,7 +49,9 @@ def _collect_ini_values(data: Settings) -> dict[str, Any]:
     }
     if values.get("open_basedir"):
         php, state_dir = build_site_php(data), f"{site.root}/{state_folders.STATE_DIR}"
-        required_paths = (php.prepend_script, php.publish_script, php.runtime_dir, state_dir)
+        required_paths: tuple[str, ...] = (php.prepend_script, php.publish_script, php.runtime_dir, state_dir)
+        if store := page_cache.build_page_store(data):
+            required_paths += (store.folder, store.stall_marker, *store.pid_files, *store.settings_files)
         values["open_basedir"] = ":".join((str(values["open_basedir"]), *required_paths))
     return values
 
@@ -72,6 +74,8 @@ def render_prepend_script(data: Settings, sizes: Sizes) -> File:
         workers=sizes.php_workers,
         overdue_seconds=limits.choose_overdue_seconds(data.php_settings),
         cache_seconds=data.page_cache_lifetime,
+        store=page_cache.build_page_store(data),
+        lookup_renders=sizes.lookup_renders,
         marker=page_cache.MARKER_HEADER,
         header_rule_pattern=page_cache.HEADER_RULE_PATTERN,
         stall_socket=str(stall_probe.SOCKET_PATH),
@@ -95,7 +99,13 @@ def render_php_command(account: Account) -> File:
 
 def render_site_pools(data: Settings, sizes: Sizes) -> str:
     """Return the configuration of the site's own PHP-FPM."""
-    return render.render("apache/site-fpm.conf.j2", php=build_site_php(data), sizes=sizes)
+    return render.render(
+        "apache/site-fpm.conf.j2",
+        php=build_site_php(data),
+        sizes=sizes,
+        store=page_cache.build_page_store(data),
+        overdue_seconds=limits.choose_overdue_seconds(data.php_settings),
+    )
 
 
 def render_fpm_files(data: Settings, debian: int) -> tuple[File, File]:

@@ -4,7 +4,7 @@ import json
 from dataclasses import asdict
 from posixpath import dirname
 
-from webha.apache import manifest, php, quiet, staging
+from webha.apache import manifest, page_cache, php, quiet, staging
 from webha.apache.mail import render_mail_files
 from webha.apache.site_php import build_site_php
 from webha.ground import render
@@ -18,7 +18,7 @@ from webha.machine.sizing import Sizes
 from webha.secrets.mail import read_mail_settings
 from webha.settings.schema import Settings
 from webha.site.manifest import GATE_PATHS, TWIG_CACHE
-from webha_node.site import layout, writable
+from webha_node.site import layout, page_store, writable
 from webha_node.site.model import DESCRIPTION_FILE, Site
 from webha_node.system.sites import CONFIG_DIR, FIRST_SITE, add_label
 from webha_node.web import fpm, sandbox
@@ -50,6 +50,7 @@ def render_site_files(data: Settings, sizes: Sizes) -> list[File]:
         runtime=site_php.runtime_dir,
         twig_cache=add_label(TWIG_CACHE, label),
         temporary_dir=site.account.temporary_dir,
+        store=page_cache.build_page_store(data),
         gates=[add_label(path, label) for path in GATE_PATHS],
     )
     session_cleanup = render.render(
@@ -98,6 +99,7 @@ def build_site_part(name: str) -> Component:
         _SESSION_CLEANUP,
         manifest.PHP_RUNTIME_DIR,
         TWIG_CACHE,
+        str(page_store.FOLDER),
         str(writable.CONFIG_PATH),
         *GATE_PATHS,
     )

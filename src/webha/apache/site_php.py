@@ -39,6 +39,10 @@ class SitePhp:
         return fpm.get_socket_path(self.account.label)
 
     @property
+    def low_priority_socket(self) -> str:
+        return add_label(fpm.LOW_PRIORITY_SOCKET, self.account.label)
+
+    @property
     def fpm_health_socket(self) -> str:
         return add_label(fpm.HEALTH_SOCKET, self.account.label)
 

@@ -64,6 +64,16 @@ class Sizes:
         return self.apache_processes * CONNECTIONS_PER_PROCESS
 
     @property
+    def anonymous_workers(self) -> int:
+        """The number of workers that anonymous pages may occupy."""
+        return max(1, self.php_workers * 3 // 4)
+
+    @property
+    def lookup_renders(self) -> int:
+        """The number of outdated pages that are rendered at once in the pool that looks pages up."""
+        return min(self.cores + 1, self.anonymous_workers)
+
+    @property
     def spare_connections(self) -> int:
         """The number of database connections that neither this node's workers nor its other users need."""
         return self.max_connections - _RESERVED_CONNECTIONS - self.php_workers

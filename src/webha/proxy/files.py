@@ -19,7 +19,7 @@ from webha_node.gluster.verification import COMPLETE_MARKER_PATH
 from webha_node.site.application import RESTORE_PID_FILE
 from webha_node.site.web_server import SERVED_RELEASE_FILE
 from webha_node.system import attributes, readiness, sql
-from webha_node.system.sites import get_site_path
+from webha_node.system.sites import add_label, get_site_path
 from webha_node.web import fpm, object_cache, proxy
 
 _CHECK_SECONDS = 3
@@ -43,6 +43,7 @@ class ProxiedSite:
     user: str
     socket: str
     fpm_socket: str
+    low_priority_socket: str
     is_shared: bool
     services: Mapping[str, str]
     check_page: str
@@ -68,7 +69,7 @@ def list_unnamed_balancers(data: Settings) -> Sequence[str]:
 def describe_site(data: Settings, sizes: Sizes, peer_count: int) -> ProxiedSite:
     """Return how the proxy treats the site that ``data`` describes. The other nodes count as being of the same size."""
     workers, cores = sizes.for_site(data.site_name).php_workers, sizes.cores
-    alone_workers = max(1, workers * 3 // 4)
+    alone_workers = sizes.for_site(data.site_name).anonymous_workers
     # Each page on another node takes one of this node's database connections.
     connections = max(cores, sizes.spare_connections // max(1, peer_count * len(data.shared_sites)))
     if limit := site_limits.choose_site_limits(data, sizes).database_connections:
@@ -78,6 +79,7 @@ def describe_site(data: Settings, sizes: Sizes, peer_count: int) -> ProxiedSite:
         user=data.site.account.user,
         socket=proxy.get_socket_path(data.site_name),
         fpm_socket=fpm.get_socket_path(data.site_name),
+        low_priority_socket=add_label(fpm.LOW_PRIORITY_SOCKET, data.site_name),
         is_shared=data.render_on_all_nodes,
         services=list_services(data),
         check_page=PurePosixPath(manifest.get_check_page(data.site_name)).name,

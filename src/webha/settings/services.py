@@ -125,13 +125,19 @@ class ServiceSettings:
     # cores.
     apache_threads: Annotated[Annotated[int, accept_number(256, 4096)] | None, Setting("apache")] = None
 
-    # The number of seconds for which pages are cached for anonymous visitors. A value of 0 disables the cache.
-    # None: 5 seconds.
+    # The number of seconds for which a page is cached if the cache cannot tell when it changes, as in your own PHP
+    # application. A value of 0 disables the whole page cache. None: 5 seconds.
     page_cache_seconds: Annotated[Annotated[int, accept_number(0, 50)] | None, Setting("apache")] = None
 
-    # True: cache pages for anonymous visitors even if Drupal or WordPress does not mark them as public. False: cache
-    # only pages that are marked as public. None: the same as False.
+    # False: cache only the pages that Drupal or WordPress marks as public. None: also cache the other pages that all
+    # anonymous visitors get alike. True: the same, and make Drupal mark its pages as public for page_cache_seconds.
     page_cache_public: Annotated[bool | None, Setting("apache", Trait.INHERITED)] = None
+
+    # Further cookies that change no page, such as ["_chat_id", "stats_*"]. Any other cookie bypasses the page cache.
+    page_cache_cookies: Annotated[types.NamePatterns, Setting("apache", Trait.INHERITED)] = []
+
+    # Further query parameters that change no page of a Drupal or WordPress site, such as ["ref", "ad_*"].
+    page_cache_parameters: Annotated[types.NamePatterns, Setting("apache", Trait.INHERITED)] = []
 
     # True: keep Drupal's or WordPress's caches in Valkey (Redis on Debian 12) instead of the database. A Drupal site
     # needs the redis module, and a WordPress site needs the plugin Redis Object Cache.

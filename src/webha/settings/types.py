@@ -250,6 +250,9 @@ MailAddress = Annotated[str, accept_text(f"{_MAIL_ADDRESS_PART}@{_MAIL_ADDRESS_P
 MailRelay = Annotated[str, accept_text(rf"{_HOST_NAME_PATTERN}(:[1-9]\d{{0,4}})?", "a host, or a host and its port")]
 ModuleName = Annotated[str, accept_text(r"[a-z0-9_.]+", "a module's name")]
 MountOptions = Annotated[str, accept_text(r"[A-Za-z0-9_=.,:/-]+", "options of mount(8), with commas between")]
+NamePatterns = Annotated[
+    Sequence[str], accept_list(accept_text(r"[A-Za-z0-9_.-]+\*?", 'a name such as "ref", or the start of one and "*"'))
+]
 Network = Annotated[
     str, Validator("an address or a network such as 10.0.0.0/24", _make_parse_predicate(_validate_network))
 ]

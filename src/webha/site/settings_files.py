@@ -20,6 +20,7 @@ from webha.site.manifest import (
 )
 from webha.site.state import CLUSTER_SETTINGS_FILE
 from webha_node.protocol import CheckUpdates
+from webha_node.site import page_store
 from webha_node.site.apps import DRUPAL, WORDPRESS, App, join_docroot_path
 from webha_node.site.closure import get_local_marker
 from webha_node.site.layout import RELEASE_MARKER_FILE
@@ -159,6 +160,7 @@ def _complete_variables(variables: Mapping[str, Any], root: str) -> dict[str, An
         "restoring": get_site_path(RESTORING_MARKER, root),
         "replacing": f"{root}/{REPLACEMENT_MARKER}",
         "gates": gates,
+        "page_store": str(add_label(page_store.FOLDER, get_site_name(root))),
         "is_staging": False,
         "is_quiet": False,
         "quiet_marker": str(get_quiet_marker(root)),

@@ -5,8 +5,8 @@ check has its own thread, because a process that waits for a dead file system ca
 the node with the highest score. It therefore moves away from a node that is not ready, and if no node is ready, the
 least broken one keeps serving. The guards withdraw the score if this daemon stops reporting.
 
-It also answers the page cache's stall probe, looks for a slow node, tells Apache whether it may read the brick, and
-adapts the node when it becomes active or passive.
+It also serves the page cache (its stall probe and its background work), looks for a slow node, tells Apache whether it
+may read the brick, and adapts the node when it becomes active or passive.
 """
 
 import errno
@@ -24,7 +24,7 @@ from pathlib import Path, PurePosixPath
 from webha_node.failover import hangs, role, slow_node, stall_probe
 from webha_node.failover.public_link import describe_link_problem
 from webha_node.gluster import freshness, verification
-from webha_node.site import layout, webroot
+from webha_node.site import layout, page_store, webroot
 from webha_node.system import attributes, behind, readiness, sql
 from webha_node.system.commands import run
 from webha_node.system.disk_space import describe_database_shortage
@@ -350,7 +350,11 @@ def main(values: Values) -> None:
         brick_watcher.probe_forever,
         partial(tracker.watch_forever, values.root, values.peers, is_volume_slow),
         partial(stall_probe.serve_forever, stall_probe.build_storage_probe(values.root)),
-        *([partial(role.follow_forever, values.vip)] if values.vip else []),
+        *(
+            [partial(role.follow_forever, values.vip), partial(page_store.work_forever, values.vip)]
+            if values.vip
+            else []
+        ),
     ]
     for task in tasks:
         start_isolated_thread(task)

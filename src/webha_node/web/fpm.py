@@ -7,6 +7,7 @@ import os
 import signal
 import socket
 import struct
+from collections.abc import Mapping
 from contextlib import suppress
 from fnmatch import fnmatchcase
 from pathlib import Path
@@ -17,11 +18,15 @@ from webha_node.system.sites import add_label
 from webha_node.web.processes import read_parent_pid
 
 SOCKET, HEALTH_SOCKET = "/run/php/webha.sock", "/run/php/webha-health.sock"
+LOOKUP_SOCKET, LOW_PRIORITY_SOCKET = "/run/php/webha-lookup.sock", "/run/php/webha-low.sock"  # labelled
 SITE_UNIT = "webha-php.service"  # labelled with a site's name
 SITE_PID_FILE = "/run/php/webha.pid"  # labelled too
 LAUNCHER_FILE = "php-fpm"  # in a site's configuration directory
 HEALTH_PAGE = "/usr/local/lib/webha/health/index.php"
-_BEGIN_REQUEST, _PARAMS, _STDIN = 1, 4, 5  # record types of the FastCGI specification
+_BEGIN_REQUEST, _PARAMS, _STDIN, _STDOUT = 1, 4, 5, 6  # record types of the FastCGI specification
+_RECORD_HEADER = struct.Struct("!BBHHBx")  # version, type, request, length, padding
+_LONG_LENGTH, _MAX_RECORD_BYTES = 1 << 31, 65535
+_SITE_POOLS = (b"php-fpm: pool webha", b"php-fpm: pool webha-low", b"php-fpm: pool webha-lookup")
 _TIMEOUT_SECONDS = 20.0
 _MAX_RESPONSE_BYTES = 65536
 _UNIX_SOCKETS_PATH = Path("/proc/net/unix")
@@ -49,7 +54,7 @@ def clear_code_caches(health_socket: str = HEALTH_SOCKET, page: str = HEALTH_PAG
             return
         master, _, _ = struct.unpack("3i", connection.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, 12))
         retire_workers(master)  # each has its own realpath cache
-        connection.sendall(_encode_request({"REQUEST_METHOD": "GET", "SCRIPT_FILENAME": page, "WEBHA_RESET": "1"}))
+        connection.sendall(_encode_reset(page, "1"))
         response = connection.makefile("rb").read(_MAX_RESPONSE_BYTES)
     if b"\r\n\r\nreset" not in response:
         raise OSError(f"PHP-FPM did not empty its opcache: run {TaskHint('apache')} ({response[8:200]!r})")
@@ -60,7 +65,7 @@ def clear_apcu(health_socket: Path, page: str = HEALTH_PAGE) -> None:
     with suppress(OSError), socket.socket(socket.AF_UNIX) as connection:
         connection.settimeout(_TIMEOUT_SECONDS)
         connection.connect(str(health_socket))
-        connection.sendall(_encode_request({"REQUEST_METHOD": "GET", "SCRIPT_FILENAME": page, "WEBHA_RESET": "apcu"}))
+        connection.sendall(_encode_reset(page, "apcu"))
         connection.recv(_MAX_RESPONSE_BYTES)
 
 
@@ -89,19 +94,38 @@ def _list_site_workers(master: int) -> list[int]:
     workers = []
     for process in Path("/proc").glob("[0-9]*"):
         with suppress(OSError):  # the process has exited
-            if (process / "cmdline").read_bytes().rstrip(b"\0 ") == b"php-fpm: pool webha":
+            if (process / "cmdline").read_bytes().rstrip(b"\0 ") in _SITE_POOLS:
                 workers += [int(process.name)] * (read_parent_pid(process) == master)
     return workers
 
 
-def _encode_request(parameters: dict[str, str]) -> bytes:
-    """Encode a FastCGI request without a body.
+def _encode_reset(page: str, scope: str) -> bytes:
+    return encode_request(
+        {b"REQUEST_METHOD": b"GET", b"SCRIPT_FILENAME": page.encode(), b"WEBHA_RESET": scope.encode()}
+    )
 
-    Names and values must be ASCII and shorter than 128 bytes.
-    """
-    pairs = b"".join(bytes((len(name), len(value))) + f"{name}{value}".encode() for name, value in parameters.items())
+
+def encode_request(parameters: Mapping[bytes, bytes]) -> bytes:
+    """Encode a FastCGI request without a body. Raises ValueError if it is too long."""
+    pairs = b"".join(
+        struct.pack("!II", _LONG_LENGTH | len(name), _LONG_LENGTH | len(value)) + name + value
+        for name, value in parameters.items()
+    )
+    if len(pairs) > _MAX_RECORD_BYTES:
+        raise ValueError(f"the parameters have {len(pairs)} bytes, and a record holds {_MAX_RECORD_BYTES}")
     records = ((_BEGIN_REQUEST, struct.pack("!HB5x", 1, 0)), (_PARAMS, pairs), (_PARAMS, b""), (_STDIN, b""))
-    return b"".join(struct.pack("!BBHH2x", 1, kind, 1, len(body)) + body for kind, body in records)
+    return b"".join(_RECORD_HEADER.pack(1, kind, 1, len(body), 0) + body for kind, body in records)
+
+
+def decode_output(response: bytes) -> bytes:
+    """Return the headers and the body in a FastCGI response, which may be cut off."""
+    output, offset = b"", 0
+    while offset + _RECORD_HEADER.size <= len(response):
+        _, kind, _, length, padding = _RECORD_HEADER.unpack_from(response, offset)
+        offset += _RECORD_HEADER.size
+        output += response[offset : offset + length] if kind == _STDOUT else b""
+        offset += length + padding
+    return output
 
 
 def get_socket_path(account_label: str) -> str:

@@ -92,6 +92,6 @@ def count_queue_timeouts(statistics: Statistics) -> dict[str, int]:
     counts: dict[str, int] = {}
     for row in statistics:
         lane, _, site = row["pxname"].partition(":")
-        if lane in ("shared", "alone", "held"):
+        if lane in ("shared", "alone", "held", "crowd"):
             counts[site] = counts.get(site, 0) + int(row["econ"]) * (1 if row["svname"] == "BACKEND" else -1)
     return counts

@@ -32,12 +32,15 @@ from webha_node.acme.program import LOCAL_BUNDLE_PATH
 from webha_node.failover import stall_probe
 from webha_node.gluster.verification import COMPLETE_MARKER_PATH
 from webha_node.monitor.page import live
+from webha_node.site import page_store
 from webha_node.site.closure import get_local_marker
 from webha_node.site.compressed_roots import READY_FILE
 from webha_node.site.webroot import get_document_root
+from webha_node.system.sites import add_label
 from webha_node.system.vip import HANDOVER_MARKER_PATH
 from webha_node.web.account import Account
-from webha_node.web.fpm import HEALTH_SOCKET, get_socket_path
+from webha_node.web.apache import APACHE_PID_FILE
+from webha_node.web.fpm import HEALTH_SOCKET, LOOKUP_SOCKET, LOW_PRIORITY_SOCKET, get_socket_path
 
 from ..prepared import SECRETS, prepare
 
@@ -81,6 +84,10 @@ _PATHS = (
     COMPLETE_MARKER_PATH,
     stall_probe.SOCKET_PATH,
     stall_probe.MARKER_PATH,
+    page_store.FOLDER,
+    add_label(HEALTH_SOCKET, "main"),
+    add_label(LOOKUP_SOCKET, "main"),
+    add_label(LOW_PRIORITY_SOCKET, "main"),
 )
 _MAIN_CONFIG = """ServerRoot {folder}
 PidFile {folder}/pid
@@ -120,6 +127,7 @@ class Server:
 
     def __init__(self, folder: Path, php_user: str = "www-data", **settings: object) -> None:
         self.folder, self.root = folder, Path(f"{folder}{get_document_root()}")
+        self.store = Path(f"{folder}{add_label(page_store.FOLDER, 'main')}")
         self.php_user = php_user
         self.fpm: subprocess.Popen[bytes] | None = None
         with ExitStack() as stack:
@@ -131,13 +139,14 @@ class Server:
         ports = {"health_port": self.ports["health"], "active_port": self.ports["active"]}
         # No HAProxy runs here, so Apache connects directly to PHP-FPM.
         plan = prepare("tasks/apache.py", **{"status_page": True, "client_limits": False, **ports, **settings})
-        rendered = {template: self._relocate(text) for _, template, _, text in plan.rendered}
+        rendered = {template: self.relocate(text) for _, template, _, text in plan.rendered}
         names = list_required_modules(_MODULES, encrypted=True, cached=True, proxied=True)
         loaded = "\n".join(f"LoadModule {name}_module /usr/lib/apache2/modules/mod_{name}.so" for name in names)
         parts = [rendered[f"apache/webha{name}.conf.j2"] for name in ("-protection", "-server", "-health", "")]
         self.write("/apache2.conf", _MAIN_CONFIG.format(folder=folder, loaded=loaded, **self.ports) + "".join(parts))
-        # One master runs the site's pool and that of the health pages, as users that this machine has.
-        site_pool = re.search(r"(?s)\[webha\]\n.*?\n\n", rendered["apache/site-fpm.conf.j2"])[0]
+        # One master runs the site's pools and that of the health pages, as users that this machine has.
+        site_pool = re.search(r"(?s)\[webha\]\n.*", rendered["apache/site-fpm.conf.j2"])[0]
+        site_pool = site_pool.replace("[webha-health]", "[webha-site-health]")
         pools = rendered["apache/fpm-pools.conf.j2"] + site_pool.replace(ACCOUNT.user, php_user)
         self.write("/fpm.conf", f"[global]\nerror_log = {folder}/fpm.log\n{pools}")
         self.write(PREPEND_SCRIPT_PATH, rendered["apache/prepend.php.j2"])
@@ -145,11 +154,13 @@ class Server:
         self.write(f"{HEALTH_DIR}/index.php", rendered["apache/health.php.j2"])
         self.write(f"{HEALTH_DIR}/active.php", rendered.get("apache/active.php.j2", ""))
 
-    def _relocate(self, text: str) -> str:
+    def relocate(self, text: str) -> str:
+        """Replace the ports and paths of a node by those of this server."""
         text = text.replace("*:80>", f"*:{self.ports['http']}>").replace("*:443>", f"*:{self.ports['https']}>")
         text = text.replace(f"Listen {self.ports['active']}", f"Listen 127.0.0.1:{self.ports['active']}")
         for path in map(str, _PATHS):
             text = text.replace(path, f"{self.folder}{path}")
+        text = text.replace(str(APACHE_PID_FILE), f"{self.folder}/pid")
         return text.replace("0x57480000", hex(self.semaphores))
 
     def write(self, path: str, text: str) -> Path:
@@ -207,7 +218,7 @@ def run_apache(*, has_acme_certificate: bool = False, **settings: object) -> Ite
         if has_acme_certificate:
             server.write(str(LOCAL_BUNDLE_PATH), Path(f"{folder}{SITE_CERTIFICATE_PATH}").read_text())
         workers = int(str(settings.get("php_workers", 4)))
-        removal = ["ipcrm", "-S", str(server.semaphores), "-S", str(server.semaphores + workers)]
+        removal = ["ipcrm", *(f"-S{server.semaphores + offset}" for offset in (-1, 0, workers))]
         stack.callback(subprocess.run, removal, check=False, capture_output=True)
         server.fpm = _start_daemon(stack, folder, str(FPM), "-F", "-y", f"{folder}/fpm.conf")
         apache = _start_daemon(stack, folder, "apache2", "-D", "FOREGROUND", "-f", f"{folder}/apache2.conf")
@@ -248,6 +259,9 @@ def _write_files(server: Server) -> None:
     for path in (PHP_RUNTIME_DIR, SITE_RUNTIME_DIR):
         Path(f"{server.folder}{path}").mkdir()
         shutil.chown(f"{server.folder}{path}", server.php_user if path == SITE_RUNTIME_DIR else "www-data")
+    for name in ("", *page_store.SUBFOLDERS):
+        (server.store / name).mkdir(parents=True)
+        shutil.chown(server.store / name, server.php_user)
     request = (
         "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 2 -subj /CN=localhost -keyout -"
     )

@@ -5,7 +5,7 @@ import pwd
 import shutil
 from pathlib import Path
 
-from webha_node.site import closure, own_settings
+from webha_node.site import closure, own_settings, page_store
 from webha_node.site.application import Application
 from webha_node.site.brick_root import APACHE_DIR
 from webha_node.site.transfer.importer import detect_current_app
@@ -52,6 +52,8 @@ def stop_site(application: Application, label: str) -> None:
     empty_folder(Path(sites.add_label(TEMPLATE_CACHE, account.label)))
     for folder in account.temporary_dir.glob("*"):
         empty_folder(folder)
+    empty_folder(sites.add_label(page_store.FOLDER, account.label))  # the reload creates its subfolders again
+    (root / page_store.POPULAR_FILE).unlink(missing_ok=True)
     _reload_php(account)
     _kill_processes(account)  # workers may have started from the former opcache, and a process may have added a job
     _remove_jobs(account, kept)
