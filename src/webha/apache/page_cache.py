@@ -65,7 +65,7 @@ VARIABLE_RULE_PATTERN = (
     r"|[\[,]E(nv)?=(?!HTTP_AUTHORIZATION|WEBHA_|protossl|no-)"
 )
 _BODY_FILTER_MODULES = {"substitute", "sed", "include", "ext_filter", "proxy_html", "pagespeed"}
-_OWNER_SETTINGS = {DRUPAL.name: ("settings.php", "settings.local.php"), WORDPRESS.name: ("wp-config.local.php",)}
+_DRUPAL_SETTINGS = ("settings.local.php", "settings.webha.php")  # beside settings.php
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -128,9 +128,10 @@ def _build_name_pattern(names: Iterable[str]) -> str:
 def build_page_store(data: Settings) -> PageStore | None:
     """Return the site's page store, or None if its cache is off or its application is not known."""
     site = data.site
-    if not data.page_cache_lifetime or site.app.family not in _OWNER_SETTINGS:
+    if not data.page_cache_lifetime or site.app.family not in (DRUPAL.name, WORDPRESS.name):
         return None
-    settings_dir = Path(site.root, site.app.settings).parent
+    settings = Path(site.root, site.app.settings)
+    other_settings = _DRUPAL_SETTINGS if site.app is DRUPAL else [site.app.links[link] for link in site.app.own]
     return PageStore(
         application=site.app.family,
         folder=str(add_label(page_store.FOLDER, site.name)),
@@ -140,7 +141,7 @@ def build_page_store(data: Settings) -> PageStore | None:
         sends_compressed=_BODY_FILTER_MODULES.isdisjoint(data.apache_modules),
         tracking_pattern=rf"(?:{_build_name_pattern((*TRACKING_PARAMETERS, *data.page_cache_parameters))})=[^&\s]*+",
         pid_files=(str(apache.APACHE_PID_FILE), add_label(fpm.SITE_PID_FILE, site.name)),
-        settings_files=[str(settings_dir / name) for name in _OWNER_SETTINGS[site.app.family]],
+        settings_files=[str(settings.with_name(name)) for name in (settings.name, *other_settings)],
         popular_file=f"{site.root}/{page_store.POPULAR_FILE}",
     )
 
