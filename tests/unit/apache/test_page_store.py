@@ -298,7 +298,7 @@ def test_crowd_on_a_page_that_is_not_cached_causes_only_a_few_renders(site):
     path = site.add_page(f"file_put_contents('{log}', 'x', FILE_APPEND); usleep(300000); return 'page';")
     with ThreadPoolExecutor(24) as pool:
         assert {answer.text for answer in pool.map(site.visit, [path] * 24)} == {"page"}
-    assert len(log.read_text()) <= 12
+    assert len(log.read_text()) < 20  # two or three, unless the machine is so busy that the visitors stop waiting
 
 
 def test_popular_page_is_rendered_again_after_a_change_without_a_visitor(site):

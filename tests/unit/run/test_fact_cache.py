@@ -1,6 +1,7 @@
 """Cached facts serve every operation until something changes, and no change is based on a cached fact."""
 
 import inspect
+import math
 import subprocess
 from collections import Counter
 
@@ -14,7 +15,7 @@ from webha.gluster.manifest import GLUSTERD_DROP_IN
 from webha.ground import probe
 from webha.ground.manifest import UNIT_DIR
 from webha.machine.facts import Packages
-from webha.run import pyinfra_patches
+from webha.run import deploy_lock, fact_cache, pyinfra_patches
 
 from ..converged import INSTALL, build_converged_cluster, run
 from ..stubs import NAMES
@@ -43,7 +44,10 @@ def list_changes(state):
 
 
 @pytest.mark.parametrize("yes", [True, False])
-def test_deploy_without_changes_sends_at_most_12_commands_to_each_node(converged, yes):
+def test_deploy_without_changes_sends_at_most_12_commands_to_each_node(converged, yes, monkeypatch):
+    # On a busy machine, time alone would cause further checks.
+    monkeypatch.setattr(deploy_lock, "MIN_RECHECK_SECONDS", math.inf)
+    monkeypatch.setattr(fact_cache, "CACHE_TTL_SECONDS", math.inf)
     assert list_changes(run(converged, yes=yes)) == set()
     commands_by_node = Counter(name for name, _ in converged.sent)
     assert set(commands_by_node) == set(NAMES)
