@@ -33,6 +33,8 @@ RULES: dict[str, tuple[Rule, ...]] = {
         Rule("body", "", r"<hr>\n<address>…</address>"),
         Rule("body", "", r"((<meta name=.generator.|<generator>|<!-- generator)[^\n]*\n?)+"),
     ),
+    # tests/unit/apache/test_compressed_roots.py checks the content.
+    "Brotli": (Rule("content-encoding|body", request=r"\.(css|m?js)\S* \[Accept-Encoding: br\]"),),
     "Browser caching": (
         Rule("cache-control", r"no-cache|max-age=\d+", "|max-age=31536000"),
         Rule("expires", "", "present", r"\.(txt|js)\b|\{styles\}"),
