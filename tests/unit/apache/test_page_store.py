@@ -329,7 +329,7 @@ def test_object_cache_hides_no_change_from_the_page_store(site):
     drop_in = site.server.root / "wp-content/object-cache.php"
     drop_in.write_text(f"""<?php require ABSPATH . WPINC . '/cache.php';
     add_action('muplugins_loaded', fn () => $GLOBALS['wp_object_cache'] = @unserialize(file_get_contents('{saved}')) ?: $GLOBALS['wp_object_cache']);
-    register_shutdown_function(fn () => file_put_contents('{saved}', serialize($GLOBALS['wp_object_cache'])));""")  # noqa: E501
+    register_shutdown_function(fn () => file_put_contents('{saved}', serialize($GLOBALS['wp_object_cache'])));""")  # noqa: E501 (lines of PHP)
     try:
         path = site.add_page("return get_the_title();")
         assert_cached(site, path, "Title")
