@@ -7,12 +7,13 @@ import os
 import signal
 import socket
 import struct
-from collections.abc import Mapping
-from contextlib import suppress
+from collections.abc import Generator, Mapping
+from contextlib import contextmanager, suppress
 from fnmatch import fnmatchcase
 from pathlib import Path
 
 from webha_node.system import sites
+from webha_node.system.commands import wait_until
 from webha_node.system.hints import TaskHint
 from webha_node.system.sites import add_label
 from webha_node.web.processes import read_parent_pid
@@ -42,18 +43,20 @@ def list_units() -> list[str]:
 
 
 def clear_code_caches(health_socket: str = HEALTH_SOCKET, page: str = HEALTH_PAGE) -> None:
-    """Empty PHP-FPM's realpath caches, the opcache and APCu.
+    """Empty PHP-FPM's realpath caches, the opcache and APCu, so that no later request runs the old code.
 
     Does nothing if PHP-FPM is not running. Raises OSError if it hangs.
     """
-    with socket.socket(socket.AF_UNIX) as connection:
-        connection.settimeout(_TIMEOUT_SECONDS)
-        try:
-            connection.connect(health_socket)
-        except (FileNotFoundError, ConnectionRefusedError):
-            return
-        master, _, _ = struct.unpack("3i", connection.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, 12))
-        retire_workers(master)  # each has its own realpath cache
+    try:
+        with _connect(health_socket) as connection:
+            master, _, _ = struct.unpack("3i", connection.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, 12))
+    except (FileNotFoundError, ConnectionRefusedError):
+        return
+    # Each worker keeps its realpath cache until the opcache restarts, which waits for all running requests.
+    workers = retire_workers(master)
+    if not wait_until(lambda: not any(map(_can_accept_request, workers)), _TIMEOUT_SECONDS, 0.01):
+        raise OSError(f"PHP-FPM's workers got no CPU time for {_TIMEOUT_SECONDS:.0f} s, and may still run the old code")
+    with _connect(health_socket) as connection:  # PHP closes a silent connection after 5 s (fcgi_accept_request)
         connection.sendall(_encode_reset(page, "1"))
         response = connection.makefile("rb").read(_MAX_RESPONSE_BYTES)
     if b"\r\n\r\nreset" not in response:
@@ -62,9 +65,7 @@ def clear_code_caches(health_socket: str = HEALTH_SOCKET, page: str = HEALTH_PAG
 
 def clear_apcu(health_socket: Path, page: str = HEALTH_PAGE) -> None:
     """Empty the APCu of one PHP-FPM master, if it answers."""
-    with suppress(OSError), socket.socket(socket.AF_UNIX) as connection:
-        connection.settimeout(_TIMEOUT_SECONDS)
-        connection.connect(str(health_socket))
+    with suppress(OSError), _connect(str(health_socket)) as connection:
         connection.sendall(_encode_reset(page, "apcu"))
         connection.recv(_MAX_RESPONSE_BYTES)
 
@@ -97,6 +98,28 @@ def _list_site_workers(master: int) -> list[int]:
             if (process / "cmdline").read_bytes().rstrip(b"\0 ") in _SITE_POOLS:
                 workers += [int(process.name)] * (read_parent_pid(process) == master)
     return workers
+
+
+def _can_accept_request(worker: int) -> bool:
+    """Return True if a retired worker has not yet had the CPU time to receive its signal.
+
+    The signal wakes it in accept(), which looks for a connection before it looks for signals (__skb_recv_datagram in
+    Linux). A worker that sleeps on, such as in a hanging mount, is not in accept(), and gets the signal first.
+    """
+    try:
+        status = Path(f"/proc/{worker}/status").read_bytes()
+    except (FileNotFoundError, ProcessLookupError):
+        return False
+    pending_signals = int(status.partition(b"\nShdPnd:")[2].split()[0], 16)
+    return b"\nState:\tR" in status and bool(pending_signals & 1 << (signal.SIGQUIT - 1))
+
+
+@contextmanager
+def _connect(path: str) -> Generator[socket.socket]:
+    with socket.socket(socket.AF_UNIX) as connection:
+        connection.settimeout(_TIMEOUT_SECONDS)
+        connection.connect(path)
+        yield connection
 
 
 def _encode_reset(page: str, scope: str) -> bytes:

@@ -3,6 +3,7 @@
 import http.client
 import os
 import shutil
+import socket
 import subprocess
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -14,10 +15,11 @@ import pytest
 from webha.apache.manifest import HEALTH_DIR
 from webha_node.monitor.watch.checks import get_overload_marker
 from webha_node.system.commands import wait_until
+from webha_node.system.sites import add_label
 from webha_node.web import fpm
 from webha_node.web.apache import CACHE_BYPASS_COOKIE
 
-from .real_server import VOLUME, needs_apache, run_apache
+from .real_server import SITE_RUNTIME_DIR, VOLUME, needs_apache, run_apache
 
 pytestmark = needs_apache
 # Runs until the test lets it end, so that no assertion depends on the machine's speed.
@@ -103,24 +105,68 @@ def test_http2_is_offered_over_tls(server):
     assert subprocess.check_output(command, text=True) == "the site 2"
 
 
+def publish_release(server, name):
+    """Point index.php at a script that prints ``name``."""
+    script = server.write(f"/releases/{name}.php", f"<?php echo '{name}';")
+    os.utime(script, (1e9, 1e9))  # the opcache skips files that were just written
+    (server.root / "index.php").unlink()
+    (server.root / "index.php").symlink_to(script)
+
+
+def clear_code_caches(server):
+    fpm.clear_code_caches(f"{server.folder}{fpm.HEALTH_SOCKET}", f"{server.folder}{HEALTH_DIR}/index.php")
+
+
 def test_php_fpm_serves_new_site_code_right_after_an_update_and_lets_running_requests_finish():
     with run_apache(app="php", page_cache_seconds=0) as server, ThreadPoolExecutor(1) as pool:
-        for release in ("old", "new"):
-            script = server.write(f"/releases/{release}.php", f"<?php echo '{release}';")
-            os.utime(script, (1e9, 1e9))  # the opcache skips files that were just written
-        index = server.root / "index.php"
-        index.unlink()
-        index.symlink_to(server.folder / "releases/old.php")
+        publish_release(server, "old")
         server.publish("slow.php", SLOW)
         running = pool.submit(server.ask, "/slow.php")
         assert {server.ask("/")[1] for _ in range(20)} == {"old"}
-        index.unlink()
-        index.symlink_to(server.folder / "releases/new.php")
-        fpm.clear_code_caches(f"{server.folder}{fpm.HEALTH_SOCKET}", f"{server.folder}{HEALTH_DIR}/index.php")
+        publish_release(server, "new")
+        clear_code_caches(server)
         assert {server.ask("/")[1] for _ in range(20)} == {"new"}
         server.publish("go", "")
         assert running.result()[:2] == (200, "done")
         assert {server.ask("/")[1] for _ in range(20)} == {"new"}
+
+
+def run_script(server, pool_socket, name):
+    """Return a script's output from one of the site's pools."""
+    with socket.socket(socket.AF_UNIX) as connection:
+        connection.settimeout(60)
+        connection.connect(f"{server.folder}{add_label(pool_socket, 'main')}")
+        parameters = {b"REQUEST_METHOD": b"GET", b"SCRIPT_FILENAME": bytes(server.root / name)}
+        connection.sendall(fpm.encode_request(parameters))
+        with connection.makefile("rb") as response:
+            return fpm.decode_output(response.read()).partition(b"\r\n\r\n")[2].decode()
+
+
+@pytest.mark.skipif(len(os.sched_getaffinity(0)) < 2, reason="needs a CPU that it can keep from PHP's workers")
+@pytest.mark.parametrize("pool_socket", [fpm.SOCKET, fpm.LOW_PRIORITY_SOCKET, fpm.LOOKUP_SOCKET])
+def test_php_worker_that_waits_for_the_cpu_during_an_update_serves_no_old_code(pool_socket):
+    cpu = {max(os.sched_getaffinity(0))}
+    with run_apache(app="wordpress") as server, ThreadPoolExecutor(1) as pool, ExitStack() as stack:
+        # A running request postpones the opcache's restart, which would empty each worker's realpath cache.
+        server.publish("slow.php", SLOW.replace("<?php", "<?php touch(Webha\\RUNTIME . '/started');"))
+        stack.callback(server.publish, "go", "")
+        pool.submit(run_script, server, fpm.SOCKET, "slow.php")
+        assert wait_until(Path(f"{server.folder}{SITE_RUNTIME_DIR}/started").exists, 20, 0.05)
+        publish_release(server, "old")
+        assert {run_script(server, pool_socket, "index.php") for _ in range(20)} == {"old"}
+        publish_release(server, "new")
+        for worker in fpm._list_site_workers(server.fpm.pid):
+            os.sched_setaffinity(worker, cpu)
+        busy_loop = "for ($end = microtime(true) + 0.5; microtime(true) < $end;);"
+        hog = stack.enter_context(subprocess.Popen(["php", "-r", f"echo 1; {busy_loop}"], stdout=subprocess.PIPE))
+        hog.stdout.read(1)
+        os.sched_setaffinity(hog.pid, cpu)
+        try:
+            os.sched_setscheduler(hog.pid, os.SCHED_FIFO, os.sched_param(1))
+        except PermissionError:
+            pytest.skip("needs real-time scheduling")
+        clear_code_caches(server)
+        assert {run_script(server, pool_socket, "index.php") for _ in range(20)} == {"new"}
 
 
 @pytest.mark.parametrize("name", ["db.sql", "db.sql.gz", "db.sql.zip"])
