@@ -3,13 +3,14 @@
 Rewrite and handler directives could execute an upload, so they are ignored in writable folders. A file that relies on
 them to keep visitors out closes its folder instead. Apache matches :data:`HARMLESS_PATTERN` at each request, so a new
 guard works at once. The status uses the same pattern, which must therefore be valid for both PCRE and Python, and free
-of spaces, quotes and "#".
+of spaces, quotes and "#". An unknown directive may be a misspelt guard, and closes its folder too
+(:mod:`webha_node.site.htaccess_syntax`).
 """
 
 import re
 from collections.abc import Mapping
 
-from webha_node.site import htaccess
+from webha_node.site import htaccess, htaccess_syntax
 
 _GAP, _INDENT, _REST_OF_LINE = r"[^\S\n]+", r"[^\S\n]*", r"[^\n]*\n?"
 _CONDITION, _RULE = rf"{_INDENT}RewriteCond{_GAP}", rf"{_INDENT}RewriteRule{_GAP}"
@@ -44,13 +45,15 @@ _MAX_LISTED = 10
 
 def closes_folder(content: bytes) -> bool:
     """Return True if a .htaccess file with this content closes its writable folder."""
-    return re.match(HARMLESS_PATTERN.encode(), content) is None
+    content = content.partition(b"\0")[0]  # as much as file() returns in Apache
+    return not all(re.match(pattern.encode(), content) for pattern in (HARMLESS_PATTERN, htaccess_syntax.VALID_PATTERN))
 
 
 def describe_closed_folders(files: Mapping[str, bytes]) -> str:
     """Name the writable folders that are closed, given the content of each folder's .htaccess."""
     folders = [folder for folder, content in files.items() if closes_folder(content)]
-    return _format_list("closed to visitors, because their .htaccess has a guard that cannot be applied here", folders)
+    cause = "an unknown directive, or a guard that cannot be applied here"
+    return _format_list(f"closed to visitors, because their .htaccess has {cause}", folders)
 
 
 def describe_restricted_folders(files: Mapping[str, bytes]) -> str:

@@ -34,6 +34,7 @@ from webha_node.site.brick_root import (
     get_brick_root,
 )
 from webha_node.site.closure import get_local_marker
+from webha_node.site.htaccess_syntax import VALID_PATTERN
 from webha_node.site.webroot import get_document_root
 from webha_node.system.sites import add_label
 from webha_node.web import proxy
@@ -86,6 +87,7 @@ class Folders:
     complete_marker: ClassVar = COMPLETE_MARKER_PATH
     suspect_pattern: ClassVar = folder_guards.SUSPECT_PATTERN
     harmless_pattern: ClassVar = folder_guards.HARMLESS_PATTERN
+    valid_pattern: ClassVar = VALID_PATTERN
     brick_suffix: ClassVar = BRICK_ROOT_SUFFIX
     mount_reason_file: ClassVar = MOUNT_REASON_FILE
     mount_reason_prefix: ClassVar = MOUNT_REASON_COMMENT

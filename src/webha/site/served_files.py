@@ -184,8 +184,9 @@ def describe_denied_files(files: ServedFiles, downloads: Iterable[str]) -> list[
         )
     if files.php_sources:
         notes.append(
-            f"these files answer 403, because they contain PHP code and only .php files run: "
-            f"{', '.join(files.php_sources)}. Rename them, and rewrite their URLs in .htaccess (docs/apache-rules.md)"
+            f"these files answer 403, because they contain PHP code and only .php files run, or because Apache cannot "
+            f"read the rule that protects them: {', '.join(files.php_sources)}. Rename them and rewrite their URLs, or "
+            "correct their .htaccess (docs/apache-rules.md)"
         )
     return notes
 

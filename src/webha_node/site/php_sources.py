@@ -11,12 +11,15 @@ from collections.abc import Iterator
 from fnmatch import translate
 from pathlib import Path
 
-from webha_node.site import htaccess, layout
+from webha_node.site import htaccess, htaccess_syntax, layout
 from webha_node.system.files import sync_file_system
 
 LINK_NAME = ".webha-sources"  # in the DocumentRoot; it leads to a tree with an empty file for each source
 _MARKERS_DIR_NAME = ".source-markers"  # next to the DocumentRoot; it holds one such tree per release
 _RUNS_AS_PHP = re.compile(r"\.ph(p|ar|tml)$")
+_DENIAL = re.compile(
+    r"deny|require (?!all granted)|sslrequire|rewriterule|redirect|setenvif|browsermatch|order allow", re.IGNORECASE
+)
 _OPENING_TAG = re.compile(rb"<\?(?!xml|xpacket)|\A#!", re.IGNORECASE)
 
 
@@ -44,7 +47,7 @@ def remove_markers(root: Path, release: str) -> None:
 def find_sources(folder: Path) -> Iterator[Path]:
     """Yield the scripts in a cgi-bin, and those to which a .htaccess in or below ``folder`` gives a handler.
 
-    Also yield all files in a subfolder whose denial Apache would skip. Links to the volume are not entered.
+    Also yield the files in a subfolder whose denial Apache would skip. Links to the volume are not entered.
     """
     inherited: dict[str, list[str]] = {}
     for parent, _, names in os.walk(folder):
@@ -54,8 +57,9 @@ def find_sources(folder: Path) -> Iterator[Path]:
         if htaccess.FILE_NAME in names and rules.is_file():
             text = rules.read_text(encoding="utf-8", errors="replace")
             patterns += list_handler_patterns(text.removeprefix("\ufeff"))
-            if rules.parent != folder and _has_skipped_denial(text):
-                yield from filter(Path.is_file, rules.parent.rglob("*"))
+            for pattern in set(_list_unprotected_patterns(text)) if rules.parent != folder else ():
+                files = filter(Path.is_file, rules.parent.rglob("*"))
+                yield from (path for path in files if _is_match(pattern, path.name))
         for name in names if patterns else ():
             path = Path(parent, name)
             is_handled = not _RUNS_AS_PHP.search(name) and any(_is_match(pattern, name) for pattern in patterns)
@@ -63,26 +67,41 @@ def find_sources(folder: Path) -> Iterator[Path]:
                 yield path
 
 
-def _has_skipped_denial(text: str) -> bool:
-    """Return True if a .htaccess file's encoding may make Apache skip a denial. Only old releases can have one."""
-    skipped_line = text[1:].partition("\n")[0] if text.startswith("\ufeff") else ""
-    return "\0" in text or htaccess.has_access_rules(skipped_line)
+def _list_unprotected_patterns(text: str) -> Iterator[str]:
+    """Yield a pattern for the file names in each denial that Apache may skip. Only old releases can have one."""
+    corrected = htaccess_syntax.correct_guards(text)
+    if "\0" in text or htaccess_syntax.has_unclear_denial(text):
+        yield ""
+    skipped = {line for guard in htaccess_syntax.list_corrections(text) for line in htaccess.split_lines(guard)}
+    yield from (section for section, line in _iter_lines(corrected) if line in skipped and _DENIAL.match(line))
 
 
 def list_handler_patterns(text: str) -> Iterator[str]:
     """Yield a pattern for the file names in each directive that chooses PHP or CGI."""
+    for section, line in _iter_lines(text):
+        directive, arguments = _split_words(line)
+        if directive in ("addhandler", "addtype") and arguments and re.search("php|cgi", arguments[0].lower()):
+            yield from (rf"(?i)\.{re.escape(suffix.lstrip('.'))}(\.|$)" for suffix in arguments[1:])
+        elif directive in ("sethandler", "forcetype") and arguments and re.search("php|cgi", arguments[0].lower()):
+            yield section
+
+
+def _iter_lines(text: str) -> Iterator[tuple[str, str]]:
+    """Yield a pattern for the file names to which a line applies, and that line."""
     section = ""  # matches every name
     for line in htaccess.split_lines(text):
-        directive, *arguments = (word.strip("\"'") for word in line.removesuffix(">").split())
-        directive = directive.lower()
+        directive, arguments = _split_words(line)
         if directive in ("<files", "<filesmatch") and arguments:
             section = f"^{translate(arguments[0])}" if (directive, len(arguments)) == ("<files", 1) else arguments[-1]
         elif directive.startswith("</files"):
             section = ""
-        elif directive in ("addhandler", "addtype") and arguments and re.search("php|cgi", arguments[0].lower()):
-            yield from (rf"(?i)\.{re.escape(suffix.lstrip('.'))}(\.|$)" for suffix in arguments[1:])
-        elif directive in ("sethandler", "forcetype") and arguments and re.search("php|cgi", arguments[0].lower()):
-            yield section
+        else:
+            yield section, line
+
+
+def _split_words(line: str) -> tuple[str, list[str]]:
+    directive, *arguments = (word.strip("\"'") for word in line.removesuffix(">").split() or [""])
+    return directive.lower(), arguments
 
 
 def _is_match(pattern: str, name: str) -> bool:

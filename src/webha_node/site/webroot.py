@@ -19,6 +19,7 @@ from webha_node.site import (
     compressed_roots,
     former_releases,
     htaccess,
+    htaccess_syntax,
     layout,
     php_sources,
     writable,
@@ -88,7 +89,8 @@ def _adapt_htaccess(root: Path, release: str, targets: dict[str, Path]) -> dict[
         if path.is_symlink() and not path.resolve().is_relative_to(release_dir):
             return targets  # the site may choose where it leads, so only Apache reads it
     others = {name: path for name, path in targets.items() if name != htaccess.FILE_NAME}
-    original = read_text_or_empty(path).removeprefix("\ufeff") if path else ""
+    # New code with such mistakes is refused. In a release that has them, a denial must apply without closing the site.
+    original = htaccess_syntax.correct_guards(htaccess_syntax.convert_to_utf8(read_text_or_empty(path))) if path else ""
     template = read_text_or_empty(served_dir / htaccess.DRUPAL_TEMPLATE)
     text = htaccess.adapt_top_level_file(original, template, app)
     if text is None:

@@ -61,6 +61,14 @@ GUARDS = {
     "action": "Action guard /guard.php\nAddHandler guard .pdf\n",
     "variable": "SetEnvIf Remote_Addr . blocked\nDeny from env=blocked\n",
     "byte order mark": "\ufeffdeny from all\n",
+    "misspelt": "Options -Indexes\nRequre all denied",
+    "misspelt for a loaded module": "<IfModule mod_authz_core.c>\r\nRequre all denied\r\n</IfModule>\r\n",
+    "misspelt without a module": "<IfModule !mod_php.c>\nDney from all\n</IfModule>\n",
+    "misspelt after an absent module": "<IfModule a.c>\n</IfModule>\nDney from all\n<IfModule b.c>\n</IfModule>\n",
+    "misspelt section": "<Filez *>\nRequire all denied\n</Filez>\n",
+    "misplaced section": "<Directory />\nRequire all denied\n</Directory>\n",
+    "no-break space": "\xa0Require all denied\n",
+    "UTF-16": "\0".join("deny from all\n"),
 }
 HARMLESS = {
     "empty": "",
@@ -72,6 +80,12 @@ HARMLESS = {
     "missing files": STANDARD_RULES,
     "no PHP": "RewriteCond %{REQUEST_URI} \\.php$\nRewriteRule .* - [F,L,NC]\nRewriteRule \\.(php|phtml)$ - [F]\n",
     "handlers": "SetHandler application/x-httpd-php\nAddHandler application/x-httpd-php .pdf\nphp_flag engine on\n",
+    "other hosts": "php_value memory_limit 1G\nSecFilterEngine Off\n\n  suPHP_ConfigPath /home\r\n ",
+    "absent modules": (
+        "<IfModule LiteSpeed>\n<IfModule mod_rewrite.c>\nOwn on\n</IfModule>\nOwn off\n</IfModule>\n"
+        "<IfModule !mod_authz_core.c>\nDney from all\n</IfModule>"
+    ),
+    "continued line": "AddType text/plain \\\r\n  .log\n",
     "comment": "# RewriteRule .* - [F]\n" * 2000,
 }
 
@@ -139,6 +153,14 @@ def test_upload_folder_returns_403_if_its_htaccess_has_an_unsupported_rule_meant
         assert responses == [(200, "<?php echo 6 * 7;")] * 2
     assert server.ask(f"/{UPLOADS}/beside.pdf")[0] == 200
     assert closes_folder(text.encode()) == (name in GUARDS), "the status agrees with Apache"
+
+
+@pytest.mark.parametrize("folder", [f"{UPLOADS}/arguments", "wp-content/plugins/arguments"])
+@pytest.mark.parametrize("rule", ["Deny form all", "Require al denied"])
+def test_access_rule_with_misspelt_arguments_fails_as_on_a_single_server(server, folder, rule):
+    server.publish(f"{folder}/.htaccess", rule)
+    server.publish(f"{folder}/a.pdf", "secret")
+    assert server.ask(f"/{folder}/a.pdf")[0] == 500
 
 
 def test_upload_folder_blocked_by_htaccess_does_not_serve_its_index_page(server):

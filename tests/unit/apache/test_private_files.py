@@ -114,3 +114,22 @@ def test_files_count_as_unprotected_if_apache_would_skip_the_rule_that_denies_th
     (tmp_path / "volume-link").symlink_to("bom")
     found = {path for path in php_sources.find_sources(tmp_path) if path.name == "list.txt"}
     assert found == {tmp_path / "bom/below/list.txt", tmp_path / "wide/below/list.txt"}
+
+
+@pytest.mark.parametrize(
+    ("rules", "closed"),
+    [
+        ("Requre all denied", ["a.css", "a.txt"]),
+        ("<Files *.txt>\nDney from all\n</Files>", ["a.txt"]),
+        ("<Files *.txt>\n\xa0\xa0Require all denied\n</Files>", ["a.txt"]),
+        ("<Location />\nRequire all denied\n</Location>", ["a.css", "a.txt"]),
+        ("Denyfrom all", ["a.css", "a.txt"]),
+        ("Requre all granted\nHaeder set A b\nphp_flag engine off", []),
+        ("<IfModule !mod_authz_core.c>\nDney from all\n</IfModule>", []),
+    ],
+)
+def test_existing_release_closes_only_the_files_that_a_misspelt_rule_was_meant_to_protect(tmp_path, rules, closed):
+    (tmp_path / "paid").mkdir()
+    for name, text in ((".htaccess", rules), ("a.txt", ""), ("a.css", "")):
+        (tmp_path / "paid" / name).write_text(text)
+    assert sorted({path.name for path in php_sources.find_sources(tmp_path)} - {".htaccess"}) == closed

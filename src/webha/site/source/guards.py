@@ -8,7 +8,7 @@ from shlex import quote
 from webha.formats.errors import ReleaseError
 from webha.formats.normalized_tar import ArchiveContents
 from webha.formats.site_locator import format_names
-from webha_node.site import htaccess
+from webha_node.site import htaccess, htaccess_syntax
 
 # A prepended script is often a login check or a firewall, and without short tags a script is sent as text. PHP cuts a
 # form at max_input_vars. The others change stored times, or protect the site.
@@ -41,7 +41,7 @@ def require_decided_php_settings(code: ArchiveContents, php_settings: Container[
 
 
 def require_readable_rules(code: ArchiveContents) -> None:
-    """Raise ReleaseError for a .htaccess whose encoding would make Apache skip a rule, such as a denial."""
+    """Raise ReleaseError for a .htaccess whose encoding or spelling would make Apache skip a rule, such as a denial."""
     for path, content in code.found.settings_files.items():
         name = path.removeprefix(code.top)
         if name.rpartition("/")[2] == htaccess.FILE_NAME and name in code.names:
@@ -53,6 +53,13 @@ def require_readable_rules(code: ArchiveContents) -> None:
                 raise ReleaseError(
                     f"{name} begins with a byte-order mark, which makes Apache skip its first rule: save it as UTF-8 "
                     f"without BOM, or run perl -pi -e 's/^\\xEF\\xBB\\xBF//' {quote(name)}"
+                )
+            is_read = name.partition("/")[0] not in htaccess.UNREAD_DIRS
+            if is_read and (invalid := htaccess_syntax.find_invalid_line(content.decode(errors="replace"))):
+                number, word = invalid
+                raise ReleaseError(
+                    f"{name}, line {number}: Apache does not know {word!r} in a .htaccess, and would skip that rule. "
+                    "Correct or remove it. If it is meant for another server's module, put it into <IfModule>"
                 )
 
 

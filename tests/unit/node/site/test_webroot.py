@@ -56,6 +56,21 @@ def test_brick_root_follows_the_rules_of_the_document_root_or_is_removed(root, t
     assert not twin.exists()
 
 
+@pytest.mark.parametrize(
+    ("content", "applied"),
+    [
+        *(("Require ip ::1\n".encode(name), "Require ip ::1\n") for name in ("utf-16", "utf-16-be", "utf-8-sig")),
+        (b"Dney from 192.0.2.1\nphp_flag a on\nOwn on\n", "deny from 192.0.2.1\nphp_flag a on\nOwn on\n"),
+        (b"RewriteMap a b\n", "RewriteMap a b\n"),
+        (b"<Filez a>\n Requre all denied\n</Filez>\n", "<files a>\nrequire all denied\n</files>\n"),
+    ],
+)
+def test_denial_in_an_existing_top_level_htaccess_applies_despite_its_encoding_or_spelling(root, content, applied):
+    (layout.LOCAL_RELEASES_DIR / LOCAL / ".htaccess").write_bytes(content)
+    webroot.update_document_root(root)
+    assert read_served_file(".htaccess").startswith(applied)
+
+
 def test_user_added_file_in_the_docroot_is_served_and_overrides_the_deployed_file_of_the_same_name(root):
     webroot.update_document_root(root)
     assert read_served_file("robots.txt") == f"{LOCAL} robots.txt"

@@ -199,9 +199,21 @@ def test_import_keeps_a_character_set_in_which_the_old_site_stored_its_text(char
 
 
 @pytest.mark.parametrize(
-    ("text", "cause"), [("\ufeffRequire all denied\r\n", "byte-order mark"), ("d\0e\0n\0y\0", "UTF-16.*iconv")]
+    ("text", "cause"),
+    [
+        ("\ufeffRequire all denied\r\n", "byte-order mark"),
+        ("d\0e\0n\0y\0", "UTF-16.*iconv"),
+        ("php_flag engine off\n<IfModule a.c>\nOwn on\n</IfModule>\n Requre all denied", "line 5: .*'Requre'.*Correct"),
+        ("<Directory />\nDeny from all\n</Directory>\n", "line 1: .*'<Directory'"),
+    ],
 )
 def test_htaccess_of_which_apache_would_skip_a_rule_is_refused(tmp_path, text, cause):
     for contents in read_both_forms(tmp_path, SITE | {"paid/.htaccess": text}, WORDPRESS):
-        with pytest.raises(ReleaseError, match=f"paid/.htaccess .*{cause}"):
+        with pytest.raises(ReleaseError, match=f"paid/.htaccess.*{cause}"):
             guards.require_readable_rules(contents)
+
+
+def test_htaccess_with_php_settings_or_in_a_folder_that_apache_does_not_read_is_accepted(tmp_path):
+    files = {".htaccess": "php_value memory_limit 1G\nOptions -Indexes\n", "vendor/a/.htaccess": "Own on"}
+    for contents in read_both_forms(tmp_path, SITE | files, WORDPRESS):
+        guards.require_readable_rules(contents)
