@@ -27,10 +27,11 @@ if (is_file('wp-load.php')) {
     update_option('woocommerce_cod_settings', ['enabled' => 'yes']);
     update_option('woocommerce_catalog_columns', 3);
     update_option('woocommerce_catalog_rows', IMAGES / 3);
-    for ($number = (int) wp_count_posts('product')->publish; $number < IMAGES; $number++) {
+    $listed = get_posts(['post_type' => 'product', 'menu_order' => -1, 'numberposts' => -1]); // they precede other products
+    for ($number = count($listed); $number < IMAGES; $number++) {
         file_put_contents($file = wp_tempnam(), create_photo($number));
         $product = new WC_Product_Simple();
-        $product->set_props(['name' => "Product $number", 'regular_price' => '10', 'status' => 'publish']);
+        $product->set_props(['name' => "Listed $number", 'menu_order' => -1, 'regular_price' => '10', 'status' => 'publish']);
         $product->set_image_id(media_handle_sideload(['name' => "listed-$number.jpg", 'tmp_name' => $file]));
         $product->save();
     }
