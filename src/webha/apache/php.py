@@ -72,6 +72,7 @@ def render_prepend_script(data: Settings, sizes: Sizes) -> File:
         overload_marker=str(get_overload_marker(data.site_name)),
         queue=max(sizes.apache_processes * count_requests_per_process(data) * 9 // 10, sizes.php_workers + 32),
         workers=sizes.php_workers,
+        cores=sizes.cores,
         overdue_seconds=limits.choose_overdue_seconds(data.php_settings),
         cache_seconds=data.page_cache_lifetime,
         store=page_cache.build_page_store(data),

@@ -40,7 +40,14 @@ from webha_node.system.sites import add_label
 from webha_node.system.vip import HANDOVER_MARKER_PATH
 from webha_node.web.account import Account
 from webha_node.web.apache import APACHE_PID_FILE
-from webha_node.web.fpm import HEALTH_SOCKET, LOOKUP_SOCKET, LOW_PRIORITY_SOCKET, get_socket_path
+from webha_node.web.fpm import (
+    HEALTH_SOCKET,
+    LOOKUP_SOCKET,
+    LOW_PRIORITY_SOCKET,
+    decode_output,
+    encode_request,
+    get_socket_path,
+)
 
 from ..prepared import SECRETS, prepare
 
@@ -204,6 +211,15 @@ class Server:
         connection.close()
         return response.status, body, response.headers
 
+    def run_script(self, pool_socket: str, name: str) -> str:
+        """Return a script's output from one of the site's pools."""
+        with socket.socket(socket.AF_UNIX) as connection:
+            connection.settimeout(60)
+            connection.connect(f"{self.folder}{add_label(pool_socket, 'main')}")
+            connection.sendall(encode_request({b"REQUEST_METHOD": b"GET", b"SCRIPT_FILENAME": bytes(self.root / name)}))
+            with connection.makefile("rb") as response:
+                return decode_output(response.read()).partition(b"\r\n\r\n")[2].decode()
+
 
 @contextmanager
 def run_apache(*, has_acme_certificate: bool = False, **settings: object) -> Iterator[Server]:
@@ -218,7 +234,7 @@ def run_apache(*, has_acme_certificate: bool = False, **settings: object) -> Ite
         if has_acme_certificate:
             server.write(str(LOCAL_BUNDLE_PATH), Path(f"{folder}{SITE_CERTIFICATE_PATH}").read_text())
         workers = int(str(settings.get("php_workers", 4)))
-        removal = ["ipcrm", *(f"-S{server.semaphores + offset}" for offset in (-1, 0, workers))]
+        removal = ["ipcrm", *(f"-S{server.semaphores + offset}" for offset in (-3, -2, -1, 0, workers))]
         stack.callback(subprocess.run, removal, check=False, capture_output=True)
         server.fpm = _start_daemon(stack, folder, str(FPM), "-F", "-y", f"{folder}/fpm.conf")
         apache = _start_daemon(stack, folder, "apache2", "-D", "FOREGROUND", "-f", f"{folder}/apache2.conf")

@@ -3,7 +3,6 @@
 import http.client
 import os
 import shutil
-import socket
 import subprocess
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -15,7 +14,6 @@ import pytest
 from webha.apache.manifest import HEALTH_DIR
 from webha_node.monitor.watch.checks import get_overload_marker
 from webha_node.system.commands import wait_until
-from webha_node.system.sites import add_label
 from webha_node.web import fpm
 from webha_node.web.apache import CACHE_BYPASS_COOKIE
 
@@ -131,17 +129,6 @@ def test_php_fpm_serves_new_site_code_right_after_an_update_and_lets_running_req
         assert {server.ask("/")[1] for _ in range(20)} == {"new"}
 
 
-def run_script(server, pool_socket, name):
-    """Return a script's output from one of the site's pools."""
-    with socket.socket(socket.AF_UNIX) as connection:
-        connection.settimeout(60)
-        connection.connect(f"{server.folder}{add_label(pool_socket, 'main')}")
-        parameters = {b"REQUEST_METHOD": b"GET", b"SCRIPT_FILENAME": bytes(server.root / name)}
-        connection.sendall(fpm.encode_request(parameters))
-        with connection.makefile("rb") as response:
-            return fpm.decode_output(response.read()).partition(b"\r\n\r\n")[2].decode()
-
-
 @pytest.mark.skipif(len(os.sched_getaffinity(0)) < 2, reason="needs a CPU that it can keep from PHP's workers")
 @pytest.mark.parametrize("pool_socket", [fpm.SOCKET, fpm.LOW_PRIORITY_SOCKET, fpm.LOOKUP_SOCKET])
 def test_php_worker_that_waits_for_the_cpu_during_an_update_serves_no_old_code(pool_socket):
@@ -150,10 +137,10 @@ def test_php_worker_that_waits_for_the_cpu_during_an_update_serves_no_old_code(p
         # A running request postpones the opcache's restart, which would empty each worker's realpath cache.
         server.publish("slow.php", SLOW.replace("<?php", "<?php touch(Webha\\RUNTIME . '/started');"))
         stack.callback(server.publish, "go", "")
-        pool.submit(run_script, server, fpm.SOCKET, "slow.php")
+        pool.submit(server.run_script, fpm.SOCKET, "slow.php")
         assert wait_until(Path(f"{server.folder}{SITE_RUNTIME_DIR}/started").exists, 20, 0.05)
         publish_release(server, "old")
-        assert {run_script(server, pool_socket, "index.php") for _ in range(20)} == {"old"}
+        assert {server.run_script(pool_socket, "index.php") for _ in range(20)} == {"old"}
         publish_release(server, "new")
         for worker in fpm._list_site_workers(server.fpm.pid):
             os.sched_setaffinity(worker, cpu)
@@ -166,7 +153,7 @@ def test_php_worker_that_waits_for_the_cpu_during_an_update_serves_no_old_code(p
         except PermissionError:
             pytest.skip("needs real-time scheduling")
         clear_code_caches(server)
-        assert {run_script(server, pool_socket, "index.php") for _ in range(20)} == {"new"}
+        assert {server.run_script(pool_socket, "index.php") for _ in range(20)} == {"new"}
 
 
 @pytest.mark.parametrize("name", ["db.sql", "db.sql.gz", "db.sql.zip"])

@@ -1,0 +1,47 @@
+"""A crowd of anonymous requests, which HAProxy sends to the pool of low priority."""
+
+import re
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+from webha_node.web import fpm
+
+from .real_server import PREPEND_SCRIPT_PATH, needs_apache, run_apache
+
+pytestmark = needs_apache
+CROWD = 6
+# It prints how many of its kind have run at once, after waiting for the others for a limited time.
+PAGE = """<?php
+touch($own = Webha\\RUNTIME . '/running-' . getmypid());
+for ($most = 0, $end = microtime(true) + {seconds}; microtime(true) < $end && $most < {crowd}; {pause}) {{
+    $most = max($most, count(glob(Webha\\RUNTIME . '/running-*')));
+}}
+$most < {crowd} && unlink($own);
+echo $most;
+"""
+
+
+def count_concurrent_renders(server, seconds: float, pause: str, pool_socket: str = fpm.LOW_PRIORITY_SOCKET) -> int:
+    server.publish("page.php", PAGE.format(seconds=seconds, crowd=CROWD, pause=pause))
+    with ThreadPoolExecutor(CROWD) as pool:
+        return max(pool.map(lambda _: int(server.run_script(pool_socket, "page.php")), range(CROWD)))
+
+
+def test_crowd_of_busy_pages_starts_no_more_renders_than_there_are_cores_and_all_are_served():
+    with run_apache(app="php", php_workers=8) as server:
+        cores = re.search(r"CORES = (\d+)", Path(f"{server.folder}{PREPEND_SCRIPT_PATH}").read_text())[1]
+        # The render that has a reserved place may start beside those that found an idle core.
+        assert count_concurrent_renders(server, 0.3, "") <= int(cores) + 1 < CROWD
+
+
+def test_crowd_of_pages_that_wait_for_another_server_runs_at_once_on_an_idle_node():
+    with run_apache(app="php", php_workers=8) as server:
+        load = server.write("/loadavg", "0.10 0.10 0.10 1/200 999\n")  # other tests keep this machine busy
+        script = Path(f"{server.folder}{PREPEND_SCRIPT_PATH}")
+        script.write_text(script.read_text().replace("/proc/loadavg", str(load)))
+        assert count_concurrent_renders(server, 20, "usleep(10000)") == CROWD
+
+
+def test_lookups_that_arrive_at_once_do_not_wait_for_each_other():
+    with run_apache(app="wordpress", php_workers=8) as server:
+        assert count_concurrent_renders(server, 20, "usleep(10000)", fpm.LOOKUP_SOCKET) == CROWD
