@@ -1,5 +1,6 @@
 """Debian's WordPress behind the real Apache, with a real MariaDB and the page store's background work."""
 
+import json
 import shutil
 import subprocess
 import time
@@ -9,6 +10,7 @@ from dataclasses import dataclass
 from email.message import Message
 from itertools import count
 from threading import Event, Thread
+from typing import Any
 
 from webha.ground import render
 from webha_node.site import page_store
@@ -102,8 +104,20 @@ class WordPress:
             self.wait_for_queue()
         return answer
 
+    def read_entry(self, path: str) -> dict[str, Any]:
+        """Return a page's entry in the store, without its body."""
+        code = "echo json_encode(['body' => ''] + unserialize(gzinflate(file_get_contents($argv[1]))));"
+        files = (self.server.store / "entries").iterdir()
+        entries = (json.loads(subprocess.check_output(["php", "-r", code, file])) for file in files)
+        return next(entry for entry in entries if entry["request"]["REQUEST_URI"] == path)
+
     def wait_for_sweep(self) -> None:
         wait_for((self.server.store / "checked").exists, "a sweep has finished")
+
+
+def assert_cached(site: WordPress, path: str, text: str, **headers: str) -> None:
+    answer = site.warm(path, **headers)
+    assert (answer.text, answer.is_hit) == (text, True), answer.headers
 
 
 def _install_code(server: Server) -> None:

@@ -16,7 +16,7 @@ from webha_node.system import sql
 from ..node.mariadb import PRESENT, server  # noqa: F401 (fixture)
 from ..patch.wordpress import CODE
 from .real_server import VOLUME, needs_apache
-from .real_wordpress import DESKTOP, PHONE, WordPress, run_wordpress, wait_for, wait_for_next_second
+from .real_wordpress import DESKTOP, PHONE, WordPress, assert_cached, run_wordpress, wait_for, wait_for_next_second
 
 pytestmark = [needs_apache, PRESENT, pytest.mark.skipif(not CODE.is_dir(), reason="needs wordpress")]
 OFFICE = "127.7.7.7"
@@ -35,11 +35,6 @@ def with_and_without_htaccess(site, request) -> Iterator[None]:
         site.server.publish(".htaccess", "")
     yield
     (site.server.root / ".htaccess").unlink(missing_ok=True)
-
-
-def assert_cached(site: WordPress, path: str, text: str, **headers: str) -> None:
-    answer = site.warm(path, **headers)
-    assert (answer.text, answer.is_hit) == (text, True), answer.headers
 
 
 def test_page_is_cached_by_default_after_one_visit_and_survives_unrelated_changes(site):
@@ -92,6 +87,13 @@ def test_other_query_parameters_get_pages_of_their_own(site):
 CHANGES = {
     "title": ("return get_the_title();", "wp_update_post(['ID' => $id, 'post_title' => 'New']);", "Title", "New"),
     "metadata": ("return get_post()->sea_view;", "update_post_meta($id, 'sea_view', 5);", "", "5"),
+    "field named like a counter": ("return get_post()->views;", "update_post_meta($id, 'views', 'sea');", "", "sea"),
+    "option read with SQL": (
+        """return $GLOBALS['wpdb']->get_var("SELECT option_value FROM wp_options WHERE option_name = 'raw'");""",
+        "add_option('raw', 'yes');",
+        "",
+        "yes",
+    ),
     "new option": ("return get_option('added', 'no');", "add_option('added', 'yes');", "no", "yes"),
     "option": ("return get_option('posts_per_rss');", "update_option('posts_per_rss', 3);", "10", "3"),
     "transient": ("return get_transient('t') ?: 'no';", "set_transient('t', 'yes', 999);", "no", "yes"),
