@@ -59,6 +59,7 @@ needs_apache = pytest.mark.skipif(
 WWW_DATA = pwd.getpwnam("www-data")
 ACCOUNT, SOCKET = Account("main"), get_socket_path("main")
 PREPEND_SCRIPT_PATH, SITE_RUNTIME_DIR = f"{ACCOUNT.config_dir}/prepend.php", f"{PHP_RUNTIME_DIR}@main"
+LOAD_PATH = "/proc/loadavg"
 VOLUME, BRICK = "/var/www/html/drupal", "/gluster"
 _DEBIAN_DEFAULT_MODULES = (
     "authz_core",
@@ -88,6 +89,7 @@ _PATHS = (
     LOCAL_BUNDLE_PATH,
     HANDOVER_MARKER_PATH,
     BRICK,
+    LOAD_PATH,
     COMPLETE_MARKER_PATH,
     stall_probe.SOCKET_PATH,
     stall_probe.MARKER_PATH,
@@ -266,6 +268,7 @@ def _start_daemon(stack: ExitStack, folder: Path, *command: str) -> subprocess.P
 
 def _write_files(server: Server) -> None:
     server.write(str(live.STATUS_PAGE_PATH), "the state")
+    server.write(LOAD_PATH, "0.10 0.10 0.10 1/200 999")  # other tests keep this machine busy
     server.publish("index.php", "the site")
     Path(f"{server.folder}{VOLUME}").mkdir(parents=True, exist_ok=True)
     htpasswd = server.write(STATUS_HTPASSWD_PATH, render_htpasswd())

@@ -6,7 +6,7 @@ from pathlib import Path
 
 from webha_node.web import fpm
 
-from .real_server import PREPEND_SCRIPT_PATH, needs_apache, run_apache
+from .real_server import LOAD_PATH, PREPEND_SCRIPT_PATH, needs_apache, run_apache
 
 pytestmark = needs_apache
 CROWD = 6
@@ -27,18 +27,30 @@ def count_concurrent_renders(server, seconds: float, pause: str, pool_socket: st
         return max(pool.map(lambda _: int(server.run_script(pool_socket, "page.php")), range(CROWD)))
 
 
-def test_crowd_of_busy_pages_starts_no_more_renders_than_there_are_cores_and_all_are_served():
+def run_session_request(server) -> None:
+    assert server.ask("/", source="127.0.0.2", Cookie="cart=1")[0] == 200
+
+
+def test_crowd_of_busy_pages_starts_no_more_renders_than_there_are_cores_while_a_customer_is_active():
     with run_apache(app="php", php_workers=8) as server:
         cores = re.search(r"CORES = (\d+)", Path(f"{server.folder}{PREPEND_SCRIPT_PATH}").read_text())[1]
+        load = Path(f"{server.folder}{LOAD_PATH}")
+        load.unlink()
+        load.symlink_to(LOAD_PATH)
+        run_session_request(server)
         # The render that has a reserved place may start beside those that found an idle core.
         assert count_concurrent_renders(server, 0.3, "") <= int(cores) + 1 < CROWD
 
 
 def test_crowd_of_pages_that_wait_for_another_server_runs_at_once_on_an_idle_node():
     with run_apache(app="php", php_workers=8) as server:
-        load = server.write("/loadavg", "0.10 0.10 0.10 1/200 999\n")  # other tests keep this machine busy
-        script = Path(f"{server.folder}{PREPEND_SCRIPT_PATH}")
-        script.write_text(script.read_text().replace("/proc/loadavg", str(load)))
+        run_session_request(server)
+        assert count_concurrent_renders(server, 20, "usleep(10000)") == CROWD
+
+
+def test_crowd_does_not_wait_on_a_busy_node_without_customers():
+    with run_apache(app="php", php_workers=8) as server:
+        server.write(LOAD_PATH, "9.00 9.00 9.00 99/200 999")
         assert count_concurrent_renders(server, 20, "usleep(10000)") == CROWD
 
 

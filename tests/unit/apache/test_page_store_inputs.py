@@ -3,6 +3,7 @@
 import os
 import time
 from collections.abc import Iterator
+from zlib import crc32
 
 import pytest
 
@@ -125,3 +126,35 @@ def test_page_is_rendered_again_when_a_data_file_that_it_reads_changes(site):
     prices.write_text("12")
     wait_for_next_second()
     assert site.visit(path).text == "12"
+
+
+@pytest.mark.parametrize(
+    ("body", "is_short_lived"),
+    [
+        ("time() < get_post_time('U') + 3600", True),
+        ("new DateTime() > get_post_datetime()", True),
+        ("count(glob(wp_upload_dir()['basedir'] . '/minutes/*.pdf'))", True),
+        ("file_exists(WP_CONTENT_DIR . '/uploads/banner.jpg')", True),
+        ("filemtime(get_stylesheet_directory() . '/style.css')", False),
+        ("get_the_time('U')", False),
+    ],
+)
+@pytest.mark.parametrize("use", ["shortcode", "hook", "template"])
+def test_page_lives_only_for_seconds_if_the_code_of_its_text_checks_the_clock_or_the_uploads(
+    site, use, body, is_short_lived
+):
+    name = crc32(f"{use}{body}".encode())
+    if use == "template":
+        path = add_plugin_page(site, f"part-{name}", f"return {body};")
+    else:
+        registration = f"add_shortcode('s{name}'," if use == "shortcode" else "add_filter('the_content',"
+        loader = "<?php is_file($file = __DIR__ . '/texts' . rtrim($_SERVER['REQUEST_URI'], '/')) && require $file;"
+        site.server.publish("wp-content/mu-plugins/text.php", loader)
+        output = f"do_shortcode('[s{name}]')" if use == "shortcode" else "apply_filters('the_content', '')"
+        path = site.add_page(f"return {output};")
+        site.server.publish(
+            f"wp-content/mu-plugins/texts{path.rstrip('/')}", f"<?php {registration} fn () => (string) ({body}));"
+        )
+    site.visit(path)
+    site.wait_for_queue()
+    assert (site.read_entry(path)["expires_at"] <= time.time() + 5) == is_short_lived
