@@ -268,6 +268,7 @@ def test_address_that_the_site_names_gets_its_own_page_after_an_outsiders_was_ca
         ("define('DONOTCACHEPAGE', true);", "DONOTCACHEPAGE"),
         ("setcookie('cart', '1');", "sets the cookie cart"),
         ("nocache_headers();", "not public"),
+        ("header('Cache-Control: max-age=60', true, 404);", "status"),
     ],
 )
 def test_page_that_cannot_be_shared_is_always_rendered_and_says_why(site, code, reason):
