@@ -1,12 +1,15 @@
-"""A crowd of anonymous requests, which HAProxy sends to the pool of low priority."""
+"""Many requests at once. HAProxy sends a crowd of anonymous ones to the pool of low priority."""
 
 import re
+import subprocess
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack
 from pathlib import Path
 
+from webha_node.system.commands import wait_until
 from webha_node.web import fpm
 
-from .real_server import LOAD_PATH, PREPEND_SCRIPT_PATH, needs_apache, run_apache
+from .real_server import LOAD_PATH, PREPEND_SCRIPT_PATH, SITE_RUNTIME_DIR, needs_apache, run_apache
 
 pytestmark = needs_apache
 CROWD = 6
@@ -57,3 +60,17 @@ def test_crowd_does_not_wait_on_a_busy_node_without_customers():
 def test_lookups_that_arrive_at_once_do_not_wait_for_each_other():
     with run_apache(app="wordpress", php_workers=8) as server:
         assert count_concurrent_renders(server, 20, "usleep(10000)", fpm.LOOKUP_SOCKET) == CROWD
+
+
+def test_static_file_is_served_over_http2_while_many_pages_wait_for_php():
+    with run_apache(app="php", php_workers=48, apache_threads=256) as server, ExitStack() as stack:
+        server.publish("a.txt", "static")
+        server.publish("page.php", PAGE.format(seconds=60, crowd=41, pause="usleep(100000)"))
+        curl = ["curl", "-sk", "--http2", "--noproxy", "*", "-m", "50", "-b", "cart=1", "-w", " %{http_version}"]
+        origin = f"https://127.0.0.1:{server.ports['https']}"
+        pages = [*curl, "--parallel", "--parallel-immediate", f"{origin}/page.php?[1-40]"]
+        stack.callback(stack.enter_context(subprocess.Popen(pages, stdout=subprocess.DEVNULL)).kill)
+        runtime_dir = Path(f"{server.folder}{SITE_RUNTIME_DIR}")
+        stack.callback((runtime_dir / "running-last").touch)  # ends the pages
+        assert wait_until(lambda: len(list(runtime_dir.glob("running-*"))) == 40, 40, 0.1)
+        assert subprocess.check_output([*curl, f"{origin}/a.txt"], text=True) == "static 2"
