@@ -356,6 +356,10 @@ client_limits = True
 # The addresses and networks to which client_limits does not apply.
 client_limits_exempt = []
 
+# The clients that get 403 from all sites: addresses, networks, or parts of a User-Agent header in any case, such as
+# ["203.0.113.7", "2001:db8::/48", "BadBot"].
+blocked_clients = []
+
 # The site's host name.
 server_name = "www.gonzalonazareno.com"
 

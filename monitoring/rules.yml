@@ -175,7 +175,7 @@ groups:
           manual: docs/https.md
 
       - alert: WebhaProblem # what the nodes see and no alert above is about
-        expr: max by (cluster, code, about) (webha_problem{code=~"unit-failed|backup-failed|backup-none|drill-failed|node-silent|address-restless|address-shared|upgrades-wait|overload|site-failing"}) == 1
+        expr: max by (cluster, code, about) (webha_problem{code=~"unit-failed|backup-failed|backup-none|drill-failed|node-silent|address-restless|address-shared|upgrades-wait|overload|site-failing|front-page|site-errors|cron-failing"}) == 1
         for: 10m
         labels: {severity: warning}
         annotations:

@@ -13,11 +13,12 @@ from webha.galera import operations as galera
 from webha.galera.configuration import build_galera_file, build_service_files
 from webha.galera.facts import TLS_CA_PATH, TLS_KEY_PAIR_PATH, Galera
 from webha.galera.key_files import build_galera_key_files
-from webha.galera.manifest import GALERA_OVERRIDE_PATH, TRANSFER_ACCOUNT
+from webha.galera.manifest import GALERA_OVERRIDE_PATH, TMPFILES, TMPFILES_DIRS, TRANSFER_ACCOUNT
 from webha.galera.validation import MARIADB
 from webha.layers.lists import get_packages_by_layer
 from webha.machine import operations as machine
 from webha.machine import packages, validation
+from webha.machine.logs import log_directories
 from webha.machine.releases import require_same_release
 from webha.machine.repository import repository
 from webha.machine.resources import read_sizes
@@ -83,6 +84,8 @@ if context.is_cluster_node() and not context.lacks_nodes():
 
     validation.validate_config(name="Galera: MariaDB accepts its configuration", file=configuration, trial=MARIADB)
 
+    log_directories(name="Galera: log folder", path=TMPFILES, task="galera", folders=TMPFILES_DIRS)
+
     machine.managed_files(name="Galera: systemd drop-in and site settings", files=build_service_files())
 
     active = find_active_nodes(survey.query_all_nodes(Cluster()))
@@ -137,6 +140,8 @@ if context.is_cluster_node() and not context.lacks_nodes():
         machine.remove_managed_files(name="Galera: unused TLS keys removed", paths=(TLS_KEY_PAIR_PATH, TLS_CA_PATH))
 
     galera.allow_triggers(name="Galera: the site may create triggers")
+
+    galera.slow_query_log(name="Galera: slow queries are logged")
 
     # §2.1.3: check wsrep_cluster_size. This one check replaces the how-to's checks after each node.
     galera.assert_synced(name="Galera: all nodes in one cluster", nodes=names)

@@ -9,6 +9,7 @@ Options:
 """
 
 import time
+from dataclasses import replace
 from pathlib import Path
 
 from pyinfra.context import host
@@ -20,6 +21,7 @@ from webha.status import brick_recheck, slow_checks
 from webha.status.decisions import build_report
 from webha.status.facts import STATUS_TIMEOUT_SECONDS, Status
 from webha.status.html_page import build_status_page
+from webha.status.plots import read_last_day
 from webha.status.screen import print_report_and_exit, require_writable_files
 from webha.status.site_queries import (
     add_further_sites,
@@ -74,7 +76,7 @@ if node_states is not None:
         node_states = repeat_slow_checks(node_states, data.by_site[site_name])
         status_report = build_report(node_states, expected)
     if data.html is not None:  # the page contains no secrets, so the user's default file mode is safe
-        Path(data.html).write_text(
-            render_status_page(build_status_page(status_report, node_states, expected, time.time())), encoding="utf-8"
-        )
+        page = build_status_page(status_report, node_states, expected, time.time())
+        page = replace(page, traffic=read_last_day(node_states, page.at))
+        Path(data.html).write_text(render_status_page(page), encoding="utf-8")
     print_report_and_exit(status_report, data.report)

@@ -106,6 +106,15 @@ class ReadLogs(Request):
     site: str = ""  # empty for all sites
 
 
+class ReadTraffic(Request):
+    """Print the traffic reports for the period between two Unix times."""
+
+    program = "traffic"
+    since: float
+    until: float
+    site: str = ""  # empty for all sites
+
+
 class SiteRequest(OneSiteRequest):
     """A request to :mod:`webha_node.site.program`."""
 
@@ -262,6 +271,12 @@ class SetSiteClosed(SiteRequest, verb="set-closed"):
     is_closed: bool
 
 
+class SetClosingMessage(SiteRequest, verb="set-closing-message"):
+    """Close the site for its owner, or open it with None."""
+
+    message: str | None
+
+
 class SetMode(SiteRequest, verb="set-mode"):
     """Store on the volume that the site is quiet or live."""
 
@@ -269,7 +284,7 @@ class SetMode(SiteRequest, verb="set-mode"):
 
 
 class FollowMode(SiteRequest, verb="follow-mode"):
-    """Apply the site's mode to this node."""
+    """Apply the site's mode to this node, and close or open the site here."""
 
 
 class StopSite(SiteRequest, verb="stop"):

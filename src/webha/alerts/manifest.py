@@ -1,11 +1,12 @@
 """The files and units that the monitoring step (tasks/watch.py) installs on every node."""
 
 from webha.ground.manifest import Component
-from webha_node.monitor import inspection, site_limits, state
+from webha_node.monitor import inspection, notices, site_limits, state
 from webha_node.monitor.alerts import channels, outbox
 from webha_node.monitor.page import live
 from webha_node.monitor.watch import failovers
 from webha_node.system import readiness
+from webha_node.traffic import store
 
 WATCH_UNIT = "webha-watch.service"
 
@@ -15,6 +16,8 @@ WATCH_PART = Component(
         str(channels.CHANNELS_FILE),
         str(outbox.OUTBOX_FILE),
         str(failovers.HISTORY_PATH),
+        str(notices.NOTICES_DIR),
+        str(store.SPOOL_DIR),
         str(state.STATE_PATH),
         str(state.STATE_PATH.parent),
         str(readiness.REPORT_PATH),

@@ -33,11 +33,12 @@ from webha_node.site.brick_root import (
     RELATIVE_RULE_FILE,
     get_brick_root,
 )
-from webha_node.site.closure import get_local_marker
+from webha_node.site.closure import get_local_marker, get_unavailable_page
 from webha_node.site.htaccess_syntax import VALID_PATTERN
 from webha_node.site.webroot import get_document_root
 from webha_node.system.sites import add_label
 from webha_node.web import proxy
+from webha_node.web.apache import CACHE_BYPASS_COOKIE
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -75,6 +76,7 @@ class Folders:
     brick_root: Path
     volume: str
     closed_marker: Path
+    unavailable_page: Path
     writable_folders: Sequence[str]
     writable_pattern: str
     served_pattern: str  # the same without the private folders
@@ -120,11 +122,14 @@ class Routing:
     """The origins of a site's requests, and the information that the PHP proxy needs to route them."""
 
     node_networks: Sequence[str]
+    own_addresses: Sequence[str]
+    blocking_conditions: Sequence[str]  # Apache's expressions for blocked_clients
     trusted_proxies: Sequence[str]
     direct_networks: Sequence[str]  # with proxy_protocol, the networks that do not use it
     tunnels: Mapping[str, str]  # by service, the socket through which another node reaches this one
 
     login_pattern: ClassVar = limits.LOGIN_PATTERN
+    check_cookie: ClassVar = CACHE_BYPASS_COOKIE
 
 
 def build_virtual_host(data: Settings, nodes: Sequence[Node], rules: str) -> VirtualHost:
@@ -161,6 +166,7 @@ def build_folders(data: Settings, rules: str) -> Folders:
         brick_root=get_brick_root(webroot),
         volume=data.volume_mount,
         closed_marker=get_local_marker(data.site.root),
+        unavailable_page=get_unavailable_page(data.site.root),
         writable_folders=writable_folders,
         writable_pattern=build_folder_pattern(writable_folders),
         served_pattern=build_folder_pattern(folder for folder in writable_folders if folder not in private),
@@ -194,10 +200,20 @@ def build_routing(data: Settings, nodes: Sequence[Node], address: str) -> Routin
     own_addresses = (*(node.address for node in nodes), data.active_address, "127.0.0.1", "::1")
     return Routing(
         node_networks=_list_node_networks(data, nodes),
+        own_addresses=own_addresses,
+        blocking_conditions=[_build_blocking_condition(client) for client in data.blocked_clients],
         trusted_proxies=format_networks(data.http_proxies),
         direct_networks=list_direct_networks(data.trusted_proxies, own_addresses) if data.proxy_protocol else (),
         tunnels={service: proxy.get_tunnel_path(data.site_name, address, service) for service in list_services(data)},
     )
+
+
+def _build_blocking_condition(client: str) -> str:
+    try:
+        return " || ".join(f"-R '{network}'" for network in format_networks([client]))
+    except ValueError:
+        pattern = "".join(char if char.isalnum() else f"[{char}]" if char in "+." else "." for char in client)
+        return f"req_novary('User-Agent') =~ /{pattern}/i"
 
 
 def list_writable_folders(data: Settings) -> list[str]:

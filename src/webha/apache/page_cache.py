@@ -48,6 +48,11 @@ CONSENT_COOKIES = {
     "euconsent-v2": "1",
 }
 LANGUAGE_COOKIES = ("pll_language", "wp-wpml_current_language")  # the same holds for these
+# The cookies of a login or a cart, which are an ordinary reason to bypass the cache.
+SESSION_COOKIES = (
+    *("wordpress_logged_in_*", "wordpress_sec_*", "wp-postpass_*", "comment_author_*", "SESS*", "SSESS*"),
+    *("woocommerce_items_in_cart", "wp_woocommerce_session_*"),
+)
 _CONSENT_CATEGORIES = ("marketing", "statistics", "analytics")  # they replace the "*" in the cookies that are sent
 TRACKING_PARAMETERS = (
     *("utm_*", "gclid", "gclsrc", "gad_source", "gad_campaignid", "gbraid", "wbraid", "dclid", "srsltid", "_ga", "_gl"),
@@ -66,6 +71,10 @@ VARIABLE_RULE_PATTERN = (
 )
 _BODY_FILTER_MODULES = {"substitute", "sed", "include", "ext_filter", "proxy_html", "pagespeed"}
 _DRUPAL_SETTINGS = ("settings.local.php", "settings.webha.php")  # beside settings.php
+
+
+def _build_name_pattern(names: Iterable[str]) -> str:
+    return "|".join(name.replace(".", "[.]").replace("*", r"[\w.-]*") for name in names)
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -106,7 +115,7 @@ class PageCache:
     seconds: int  # 0 if the cache is off
     suffix: str  # distinguishes the site's cache from those of other sites
     store: PageStore | None
-    anonymous_cookies: str  # matches the Cookie header of an anonymous visitor
+    harmless_cookies: str  # matches those at the start of a Cookie header
     declares_pages_public: bool
     has_header_rules: bool  # apache_rules can make a page personal
     has_variable_rules: bool  # apache_rules can give PHP other variables for some visitors
@@ -119,10 +128,12 @@ class PageCache:
     key_headers: ClassVar = KEY_HEADERS
     stall_marker: ClassVar = stall_probe.MARKER_PATH
     lock_dir: ClassVar = f"{PHP_RUNTIME_DIR}/cache-locks"
+    session_cookies: ClassVar = f"(^|[;,]) *({_build_name_pattern(SESSION_COOKIES)})="
 
-
-def _build_name_pattern(names: Iterable[str]) -> str:
-    return "|".join(name.replace(".", "[.]").replace("*", r"[\w.-]*") for name in names)
+    @property
+    def anonymous_cookies(self) -> str:
+        """The pattern for the Cookie header of an anonymous visitor."""
+        return f"{self.harmless_cookies}$"
 
 
 def build_page_store(data: Settings) -> PageStore | None:
@@ -156,7 +167,7 @@ def build_page_cache(data: Settings, seconds: int, rules: str) -> PageCache:
         suffix=f"-{data.site_name}",
         store=store,
         # Apache joins several Cookie headers with a comma and a space.
-        anonymous_cookies=rf"^( *({cookies})=[^;,]*+(,[^ ;,][^;,]*+)*+(;|$))*$",
+        harmless_cookies=rf"^(?: *(?:{cookies})=[^;,]*+(?:,[^ ;,][^;,]*+)*+(?:;|$))*+",
         declares_pages_public=bool(data.page_cache_public),
         has_header_rules=re.search(HEADER_RULE_PATTERN, rules) is not None,
         has_variable_rules=re.search(VARIABLE_RULE_PATTERN, rules) is not None,

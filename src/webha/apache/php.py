@@ -13,11 +13,17 @@ from webha.machine.operations import File
 from webha.machine.site_limits import count_requests_per_process
 from webha.machine.sizing import Sizes
 from webha.settings.schema import Settings
+from webha.site.manifest import get_notices_files
 from webha_node.failover import stall_probe
+from webha_node.monitor import notices
 from webha_node.monitor.watch.checks import get_overload_marker
 from webha_node.site import state_folders
+from webha_node.site.apps import DRUPAL
 from webha_node.site.webroot import get_document_root
+from webha_node.traffic.recorder import APACHE_LOG_DIR, PHP_SLOW_LOG
+from webha_node.traffic.tally import SLOW_SECONDS
 from webha_node.web.account import Account
+from webha_node.web.apache import CACHE_BYPASS_COOKIE
 from webha_node.web.fpm import HEALTH_SOCKET
 
 # Limits for web requests that would break the installer, updates and drush.
@@ -50,6 +56,7 @@ def _collect_ini_values(data: Settings) -> dict[str, Any]:
     if values.get("open_basedir"):
         php, state_dir = build_site_php(data), f"{site.root}/{state_folders.STATE_DIR}"
         required_paths: tuple[str, ...] = (php.prepend_script, php.publish_script, php.runtime_dir, state_dir)
+        required_paths += (*get_notices_files(site.name), str(notices.NOTICES_DIR))
         if store := page_cache.build_page_store(data):
             required_paths += (store.folder, store.stall_marker, *store.pid_files, *store.settings_files)
         values["open_basedir"] = ":".join((str(values["open_basedir"]), *required_paths))
@@ -71,6 +78,7 @@ def render_prepend_script(data: Settings, sizes: Sizes) -> File:
         php=php,
         overload_marker=str(get_overload_marker(data.site_name)),
         queue=max(sizes.apache_processes * count_requests_per_process(data) * 9 // 10, sizes.php_workers + 32),
+        check_cookie=CACHE_BYPASS_COOKIE,
         workers=sizes.php_workers,
         cores=sizes.cores,
         overdue_seconds=limits.choose_overdue_seconds(data.php_settings),
@@ -92,6 +100,16 @@ def render_publish_script(data: Settings) -> File:
     return File(build_site_php(data).publish_script, text)
 
 
+def render_notices_files(data: Settings) -> list[File]:
+    """Return the code with which WordPress or Drupal tells its administrators about the cluster's problems."""
+    (script, services), app = get_notices_files(data.site_name), data.site.app
+    text = render.render(
+        "site/notices.php.j2", family=app.family, notices_path=str(notices.get_notices_path(data.site_name))
+    )
+    files = [File(services, render.render("drupal/notices.services.yml.j2"))] if app is DRUPAL else []
+    return [*files, File(script, text)] if app.program else []
+
+
 def render_php_command(account: Account) -> File:
     """Return the script that the site's cron and tools run as ``php``."""
     text = render.render("apache/php.sh.j2", account=account, versions=PHP_VERSIONS)
@@ -104,6 +122,8 @@ def render_site_pools(data: Settings, sizes: Sizes) -> str:
         "apache/site-fpm.conf.j2",
         php=build_site_php(data),
         sizes=sizes,
+        slow_log=data.site.get_path(str(APACHE_LOG_DIR / PHP_SLOW_LOG)),
+        slow_seconds=SLOW_SECONDS,
         store=page_cache.build_page_store(data),
         overdue_seconds=limits.choose_overdue_seconds(data.php_settings),
     )

@@ -64,6 +64,7 @@ def render_site_files(data: Settings, sizes: Sizes) -> list[File]:
         *php.render_site_php_settings(data),
         php.render_prepend_script(data, sizes),
         php.render_publish_script(data),
+        *php.render_notices_files(data),
         *(staging.render_staging_files(site) if site.staging_of else render_mail_files(read_mail_settings(data), data)),
         *quiet.render_quiet_files(site),
         File(f"{folder}/fpm.conf", php.render_site_pools(data, sizes)),

@@ -1,5 +1,6 @@
-"""The commands ``wp``, ``drush``, ``sql``, ``ssh``, ``logs`` and ``points``, which need no pyinfra run."""
+"""The commands ``wp``, ``drush``, ``sql``, ``ssh``, ``logs``, ``traffic`` and ``points``, which need no pyinfra run."""
 
+import json
 import signal
 import sys
 import time
@@ -10,10 +11,10 @@ from typing import Any
 import click
 
 from webha.cli import exit_codes, options, tasks
-from webha.console import logs, ssh, tools
+from webha.console import logs, ssh, tools, traffic
 from webha.console.cluster import Cluster, load_cluster
 from webha_node.monitor.logs import KINDS
-from webha_node.protocol import ReadLogs
+from webha_node.protocol import ReadLogs, ReadTraffic
 from webha_node.system import hints, task_commands
 lazy from webha.console.points import format_restore_points
 
@@ -59,15 +60,37 @@ def _run_shell(words: tuple[str, ...], **values: Any) -> None:
     _run(partial(tools.run_shell, words=words), **values)
 
 
+def _parse_time(text: str, option: str) -> float:
+    try:
+        return logs.parse_since(text, time.time())
+    except ValueError, OverflowError:
+        raise click.BadParameter(
+            'expected an age such as 30m, 2h or 7d, or a time such as "2026-11-25 12:00"', param_hint=option
+        ) from None
+
+
+def _show_traffic(since: str | None, until: str, site: str | None, as_json: bool, **values: Any) -> None:
+    end = _parse_time(until, "--until")
+    start = _parse_time(since, "--since") if since else max(0, end - 3600)
+    if start >= end:
+        raise click.BadParameter("the period must begin before it ends, which by default is now", param_hint="--since")
+
+    def print_report(cluster: Cluster) -> int:
+        request = ReadTraffic(start, end, cluster.select_site(site).site_name if site else "")
+        reports = traffic.fetch_reports(cluster, request)
+        if as_json:
+            click.echo(json.dumps({"since": round(start), "until": round(end), "sites": reports}, indent=1))
+        else:
+            click.echo(traffic.format_reports(reports, request, has_several_sites=len(cluster.settings.sites) > 1))
+        return exit_codes.SUCCESS
+
+    _run(print_report, **values)
+
+
 def _show_logs(
     kinds: tuple[str, ...], since: str | None, follow: bool, node: tuple[str, ...], site: str | None, **values: Any
 ) -> None:
-    try:
-        start = logs.parse_since(since or ("1m" if follow else "1h"), time.time())
-    except ValueError, OverflowError:
-        raise click.BadParameter(
-            'expected an age such as 30m, 2h or 7d, or a time such as "2026-11-25 12:00"', param_hint="--since"
-        ) from None
+    start = _parse_time(since or ("1m" if follow else "1h"), "--since")
 
     def print_logs(cluster: Cluster) -> int:
         logins = [cluster.get_login(name) for name in dict.fromkeys(node)] or cluster.logins
@@ -133,13 +156,26 @@ COMMANDS = (
         _show_logs,
         "Show the logs of all nodes, merged by time.\n\nTimes are in this machine's time zone.",
         "php --since 2h",
-        _build_site_option("Show only this site's web, php and cron logs."),
+        _build_site_option("Show only this site's web, php, slow and cron logs."),
         click.Argument(["kinds"], type=click.Choice(KINDS), nargs=-1, required=True),
         click.Option(
             ["--since"], metavar="TIME", help="An age such as 2h, or a time. The default is 1h, or 1m with --follow."
         ),
         click.Option(["-f", "--follow"], is_flag=True, help="Keep showing new entries."),
         click.Option(["--node"], multiple=True, metavar="NAME", help="Show only this node's logs."),
+    ),
+    _build_command(
+        "traffic",
+        _show_traffic,
+        "Explain a site's traffic, slowness and errors.\n\nThe first line names the likely cause and the next step. "
+        "Times are in this machine's time zone.",
+        '--since "2026-11-25 06:55" --until "2026-11-25 07:15"',
+        _build_site_option("The site. The default is the one with the worst problem."),
+        click.Option(
+            ["--since"], metavar="TIME", help="An age such as 2h, or a time. The default is 1h before the end."
+        ),
+        click.Option(["--until"], metavar="TIME", default="0s", help="An age or a time. The default is now."),
+        click.Option(["--json", "as_json"], is_flag=True, help="Print JSON; docs/site-slow.md describes the fields."),
     ),
     _build_command(
         "points",

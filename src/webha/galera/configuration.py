@@ -49,7 +49,7 @@ def build_galera_file(
 def build_service_files() -> list[File]:
     """Return the file with the settings that need no restart, and the drop-in for mariadb.service."""
     return [
-        File(facts.SITE_CONF_PATH, render.render("galera/site.cnf.j2")),
+        File(facts.SITE_CONF_PATH, render.render("galera/site.cnf.j2", slow_log=manifest.SLOW_LOG_VARIABLES)),
         File(
             manifest.MARIADB_DROP_IN,
             render.render(

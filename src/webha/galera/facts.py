@@ -28,7 +28,7 @@ SQL_COMMAND = f"timeout 10 {join(sql.build_client_command(connect_timeout=5))} -
 SQL_STDIN_COMMAND = f"timeout 60 {join(sql.build_client_command())}"  # reads SQL statements from standard input
 _QUERIED_VARIABLES = (
     "wsrep_cluster_name wsrep_cluster_address wsrep_on wsrep_OSU_method innodb_flush_log_at_trx_commit log_bin "
-    "sync_binlog wsrep_provider_options log_bin_trust_function_creators"
+    "sync_binlog wsrep_provider_options log_bin_trust_function_creators slow_query_log"
 )
 _STATUS_SCRIPT = load_script(
     "galera/query_status",

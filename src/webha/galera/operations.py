@@ -25,6 +25,7 @@ from webha.galera.facts import (
     AccountGrants,
     Galera,
 )
+from webha.galera.manifest import SLOW_LOG_VARIABLES
 from webha.ground import shell
 from webha.ground.manifest import build_program_command
 from webha.ground.problem import list_messages
@@ -313,6 +314,18 @@ def allow_triggers() -> Commands:
         yield shell.build_script(SQL_STDIN_COMMAND, stdin="SET GLOBAL log_bin_trust_function_creators = ON;")
     else:
         host.noop("triggers are allowed, or will be when MariaDB starts")
+
+
+@operation()
+def slow_query_log() -> Commands:
+    """Ensure that the running MariaDB logs slow queries. A file in /etc/mysql must keep that across restarts."""
+    member = host.get_fact(Galera)
+    status = member.status if member is not None else {}
+    if status.get("slow_query_log") == "OFF":
+        statements = "".join(f"SET GLOBAL {name} = {value}; " for name, value in SLOW_LOG_VARIABLES.items())
+        yield shell.build_script(SQL_STDIN_COMMAND, stdin=statements)
+    else:
+        host.noop("slow queries are logged, or will be when MariaDB starts")
 
 
 @operation()

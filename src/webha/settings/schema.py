@@ -20,6 +20,7 @@ from webha.settings.site import SiteSettings, StagingSettings
 from webha.settings.tables import SECRET_SETTINGS, SITE_KEYS
 from webha.settings.validators import (
     ANY_VALUE_VALIDATOR,
+    FORBIDDEN_CHARACTERS,
     Validator,
     accept_choices,
     accept_text,
@@ -74,6 +75,9 @@ class TaskOptions:
     force: bool = False
     empty_files: bool = False
     closed: bool = False
+    message: Annotated[
+        str, accept_text(f"[^{FORBIDDEN_CHARACTERS}]{{0,500}}", "a text of one line, 500 characters at most")
+    ] = ""
     replace: bool = False
     live: bool = False
     # Options for maintenance and node replacement: the node, the reason, whether to reboot machines, and whether to

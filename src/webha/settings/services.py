@@ -166,6 +166,10 @@ class ServiceSettings:
     # The addresses and networks to which client_limits does not apply.
     client_limits_exempt: Annotated[Sequence[types.Network], Setting("apache")] = []
 
+    # The clients that get 403 from all sites: addresses, networks, or parts of a User-Agent header in any case, such as
+    # ["203.0.113.7", "2001:db8::/48", "BadBot"].
+    blocked_clients: Annotated[Sequence[types.Client], Setting("apache")] = []
+
     # The site's host name.
     server_name: Annotated[
         types.HostName, Setting("apache hosts drupal watch programs", Trait.PER_SITE, Risk.OUTAGE)

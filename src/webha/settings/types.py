@@ -37,6 +37,10 @@ _TIME_OF_DAY_PATTERN = r"([01]\d|2[0-3]):[0-5]\d"
 _HOST_NAME_PATTERN = r"(?!-)[A-Za-z0-9-]{1,63}(\.(?!-)[A-Za-z0-9-]{1,63})*"
 _SSH_KEY_TYPE_PATTERN = r"(ssh|ecdsa|sk)-[a-z0-9@.-]+"
 _OCTET_PATTERN = r"(25[0-5]|2[0-4]\d|1?\d?\d)"
+_BROWSER_WORDS = (
+    "Mozilla/5.0 (Windows NT 10.0; Win64; x64) AppleWebKit/537.36 (KHTML, like Gecko) Chrome/ Mobile Safari/537.36 "
+    "Firefox/ Edg/ Version/ Macintosh; Intel Mac OS X iPhone Linux; Android"
+)
 
 
 def _strip_trailing_slash(path: str) -> str:
@@ -92,6 +96,13 @@ def _validate_network(address: str) -> None:
     if "%" in address:  # an interface suffix, which Python accepts but nft does not
         raise ValueError(address)
     ip_network(address, strict=False)
+
+
+def _validate_client(text: str) -> None:
+    if re.match(r"\d+\.\d|[0-9A-Fa-f]*:", text):
+        _validate_network(text)
+    elif not re.fullmatch(r"[A-Za-z0-9][\w .:/+()-]{2,99}", text) or text.strip().lower() in _BROWSER_WORDS.lower():
+        raise ValueError(text)
 
 
 def _normalize_ipv6_address(address: str) -> str:
@@ -255,6 +266,13 @@ NamePatterns = Annotated[
 ]
 Network = Annotated[
     str, Validator("an address or a network such as 10.0.0.0/24", _make_parse_predicate(_validate_network))
+]
+Client = Annotated[
+    str,
+    Validator(
+        "an address, a network, or a part of a user agent such as BadBot (no pattern, and nothing that browsers send)",
+        _make_parse_predicate(_validate_client),
+    ),
 ]
 Networks = Annotated[Sequence[str], accept_list(get_type_validator(Network), min_length=1)]
 FirewallRule = Annotated[

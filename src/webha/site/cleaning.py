@@ -152,12 +152,15 @@ def finish_cleaning(where: Site, nodes: Sequence[str], cluster: str, *, stays_cl
             command = TaskHint("clean", site=where.name, confirm=cluster).line
             add_final_note(f"The site {where.name} stays closed. When it is patched, open it with {command}")
             return
-        runner.call_program(active, protocol.SetSiteClosed(is_closed=False))
+        is_closed_by_owner = runner.call_program(active, protocol.SetSiteClosed(is_closed=False)).strip()
         runner.call_program_on_all(nodes, protocol.ServeCurrentRelease())
         if state and state.is_installed and (failure := runner.call_program(active, protocol.CheckFrontPage()).strip()):
             raise ValueError(
                 f"the site {where.name} is cleaned and open, but {failure}: see {format_logs_command('php')}"
             )
-        add_final_note(f"The site {where.name} is open again.")
+        state_text = (
+            f"stays closed until {TaskHint('open', site=where.name)}" if is_closed_by_owner else "is open again."
+        )
+        add_final_note(f"The site {where.name} {state_text}")
 
     yield from run_or_refuse(finish)

@@ -106,3 +106,8 @@ def build_scripts_part(name: str) -> Component:
         # These fetch the code again for as long as they know the site. Their timer starts them again.
         stop=f"rm -f {description}; systemctl stop {KEEPER_SERVICE} {FETCH_UNIT} {COMPRESSION_UNIT} 2>/dev/null || :",
     )
+
+
+def get_notices_files(site: str) -> tuple[str, str]:
+    """Return the paths of the script that shows the cluster's notices, and of its service file for Drupal."""
+    return f"{CONFIG_DIR}/{site}/notices.php", f"{CONFIG_DIR}/{site}/notices.services.yml"

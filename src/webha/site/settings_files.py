@@ -17,6 +17,7 @@ from webha.site.manifest import (
     RESTORING_MARKER,
     get_cron_script_path,
     get_installer_path,
+    get_notices_files,
 )
 from webha.site.state import CLUSTER_SETTINGS_FILE
 from webha_node.protocol import CheckUpdates
@@ -25,7 +26,7 @@ from webha_node.site.apps import DRUPAL, WORDPRESS, App, join_docroot_path
 from webha_node.site.closure import get_local_marker
 from webha_node.site.layout import RELEASE_MARKER_FILE
 from webha_node.site.mode import get_quiet_marker
-from webha_node.site.state_folders import REPLACEMENT_MARKER, TEMPORARY_DIR
+from webha_node.site.state_folders import CRON_FAILURES_FILE, REPLACEMENT_MARKER, TEMPORARY_DIR
 from webha_node.site.tools import DATABASE_PASSWORD_PATH
 from webha_node.site.updates import report, script
 from webha_node.system.sites import add_label, get_site_name, get_site_path
@@ -88,6 +89,7 @@ def render_app_scripts(
         sandbox=sandbox,
         is_quiet=is_quiet,
         quiet_marker=get_quiet_marker(root),
+        failures=f"{root}/{CRON_FAILURES_FILE}",
         draining=DRAIN_PID_FILE,
         closed=get_local_marker(root),
         restoring=get_site_path(RESTORING_MARKER, root),
@@ -156,7 +158,10 @@ def render_optional_files(app: App, root: str) -> tuple[File, ...]:
 
 def _complete_variables(variables: Mapping[str, Any], root: str) -> dict[str, Any]:
     gates = [add_label(path, get_site_name(root)) for path in GATE_PATHS]
+    notices_script, notices_services = get_notices_files(get_site_name(root))
     return {
+        "notices_script": notices_script,
+        "notices_services": notices_services,
         "restoring": get_site_path(RESTORING_MARKER, root),
         "replacing": f"{root}/{REPLACEMENT_MARKER}",
         "gates": gates,

@@ -57,6 +57,7 @@ from webha_node.monitor.watch.checks import parse_failed_units
 from webha_node.site.model import Site
 from webha_node.system import hints
 from webha_node.system.sites import FIRST_SITE
+from webha_node.web.apache import CACHE_BYPASS_COOKIE
 
 STATUS_TIMEOUT_SECONDS = 7  # for all queries together; the gluster CLI waits two minutes for a lost peer
 FIRST_RETRY_SECONDS, LAST_RETRY_SECONDS = 15, 60  # time limits of the first and last retry
@@ -193,7 +194,7 @@ class Status(ParallelProbe[NodeStatus]):
             queries["secure"] = f"{page_check.format(seconds=query_timeout - 2, url=f'https://{vip}/')} || true"
             queries["served"] = (
                 f"{probe.CURL_WITHOUT_PROXY} -sk -o /dev/null -m {query_timeout - 2} --resolve {https}:443:127.0.0.1 "
-                f"-w '%{{certs}}' https://{https}/"
+                f"-b {CACHE_BYPASS_COOKIE} -w '%{{certs}}' https://{https}/"
             )
         if neighbour:
             neighbour_query = f"( {ARPING_SCRIPT.format(address=neighbour)} ) | sed 's/^/{_NEIGHBOUR_PREFIX}/'"
@@ -206,6 +207,8 @@ class Status(ParallelProbe[NodeStatus]):
             # The node's programs may be missing or damaged.
             queries["capacity"] = f"{build_program_command('capacity')} || :"
             queries["checks"] = f"{hints.build_style_assignment()} {build_program_command('checks')} || :"
+            page_query = site_queries.build_front_page_query(Site(root, vip, database, user))
+            queries["front page"] = f"timeout {query_timeout - 2} sh -c {quote(page_query)} || :"
         if active_port:
             queries["health url"] = (
                 f"{probe.CURL_WITHOUT_PROXY} -s -o /dev/null -m {query_timeout - 2} -w '%{{http_code}} ' "
@@ -317,6 +320,7 @@ class Status(ParallelProbe[NodeStatus]):
                 held=answers["holds"].text != "0" if answers["holds"].ok and answers["holds"].text.isdigit() else None,
                 page=parse_or_none(parse_page_response, answers["page"]),
                 secure=parse_or_none(parse_page_response, answers["secure"]),
+                page_failure=answers.get("front page", _NOT_ASKED).text.strip(),
                 claimants=parse_or_none(lambda text: parse_mac_addresses(text, ""), answers["claimants"]),
                 neighbour=parse_or_none(lambda text: parse_mac_addresses(text, _NEIGHBOUR_PREFIX), answers["claimants"])
                 or (),

@@ -3,7 +3,7 @@
 from webha.cluster.state import PageResponse
 from webha.ground.problem import SHOW_RESOURCES, STATUS_HINT, Problem, build_problem, build_unknown
 from webha.status.state import ExpectedStack, NodeStatuses
-from webha_node.system.hints import TaskHint, format_logs_command
+from webha_node.system.hints import TaskHint, format_console_command, format_logs_command
 from webha_node.system.sites import FIRST_SITE
 
 
@@ -30,6 +30,10 @@ def find_page_problems(statuses: NodeStatuses, expected: ExpectedStack) -> list[
             problems.append(build_problem("site-maintenance", "the site is in maintenance mode", STATUS_HINT, advice))
         elif not page.is_served_by(site):
             problems.append(_explain_response(url, page, site).found_on(name))
+    # These requests have seen only the status, and not the page to which it redirects.
+    failures = [status.vip.page_failure for status in statuses.values() if status.vip.page_failure]
+    if failures and not problems and not is_closed:
+        return [build_problem("front-page", f"the site fails: {failures[0]}", format_logs_command("php"))]
     return problems
 
 
@@ -41,5 +45,5 @@ def _explain_response(url: str, page: PageResponse, site: str) -> Problem:
         advice = f"'apachectl -S' on the active node, then {TaskHint('apache')}"
         return build_problem("front-page", f"{text} with a page that is not this site's", "apachectl -S", advice)
     if page.state == "overloaded":
-        return build_problem("overload", f"{text}: no PHP worker was free", format_logs_command("web"), "")
+        return build_problem("overload", f"{text}: no PHP worker was free", format_console_command("traffic"), "")
     return build_problem("front-page", text, format_logs_command("php"), "")

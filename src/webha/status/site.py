@@ -13,7 +13,7 @@ from webha.status.state import SITE_SEPARATOR, ExpectedStack, FurtherSiteStatus,
 from webha.status.updates import find_update_notes
 from webha.status.web_server import OVERLOAD_ADVICE
 from webha_node.system import hints
-from webha_node.system.hints import TaskHint, format_logs_command
+from webha_node.system.hints import TaskHint, format_console_command, format_logs_command
 from webha_node.system.sites import add_label
 from webha_node.web.fpm import SITE_UNIT
 
@@ -126,7 +126,7 @@ def _find_serving_problems(node_status: NodeStatus, name: str) -> Iterator[Probl
         yield build_problem("site-failing", status.page_failure, format_logs_command("php", name))
     if status.is_overloaded:
         text = "overloaded, its visitors got 503 within the last minute"
-        yield build_problem("overload", text, format_logs_command("web", name), OVERLOAD_ADVICE)
+        yield build_problem("overload", text, format_console_command("traffic", site=name), OVERLOAD_ADVICE)
 
 
 def _find_notes(statuses: NodeStatuses, expected: ExpectedStack) -> Iterator[Problem]:

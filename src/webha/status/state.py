@@ -120,6 +120,7 @@ class VipStatus:
     neighbour: tuple[str, ...] = ()  # MAC addresses that answer for the next node's IP address
     health_url: int | None = None  # HTTP status of this node's health URL, if it has one; 0 if nothing answers
     link_problem: str | None = ""  # why visitors cannot reach this node through the virtual IP's own interface
+    page_failure: str = ""  # why the first site's front page fails, if this node is active
 
 
 @dataclass(frozen=True)

@@ -7,7 +7,7 @@ from webha.ground.problem import DEPLOY_HINT, Problem, build_problem, build_unkn
 from webha.status import keys
 from webha.status.nodes import check_each_node
 from webha.status.state import ApacheStatus, ExpectedStack, LayerStatus, NodeStatuses
-from webha_node.system.hints import TaskHint, format_logs_command
+from webha_node.system.hints import TaskHint, format_console_command
 
 OVERLOAD_ADVICE = "see docs/traffic.md, Overload"
 _STEP = TaskHint("apache")
@@ -39,7 +39,7 @@ def _find_node_problems(apache: ApacheStatus) -> Iterator[Problem]:
         yield build_problem("settings-differ", text, _STEP)
     if apache.is_overloaded:
         text = "overloaded, visitors got 503 within the last minute because all PHP workers were busy"
-        yield build_problem("overload", text, format_logs_command("web"), OVERLOAD_ADVICE)
+        yield build_problem("overload", text, format_console_command("traffic"), OVERLOAD_ADVICE)
 
 
 def _explain_health_response(response: str) -> Problem:

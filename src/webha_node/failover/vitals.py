@@ -103,7 +103,8 @@ class DiskProbe:
         seconds = max(writes / BACKLOG_WRITES_PER_SECOND, written_bytes / BACKLOG_BYTES_PER_SECOND)
         return min(seconds, MAX_BACKLOG_SECONDS)
 
-    def probe_once(self) -> None:
+    def probe_once(self) -> float:
+        """Return the seconds that the slowest disk has needed."""
         self.started_at = started_at = time.monotonic()
         durations: dict[int, float] = {}
         is_slow = False
@@ -120,6 +121,7 @@ class DiskProbe:
         elif durations.get(self.device, 0) < FAST_WRITE_SECONDS:
             self.slow_since = None
         self.started_at = None
+        return durations.get(self.device, 0)
 
     def _time_write(self, folder: str) -> float:
         """Write to a file without a name, past the cache. That leaves nothing behind, and forces no journal commit."""

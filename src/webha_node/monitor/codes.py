@@ -126,8 +126,10 @@ KINDS = {
         "gluster", WARNING, "files wait to be copied to another node", "hay ficheros por copiar a otro nodo"
     ),
     "gluster-one-copy": Kind("gluster", ERROR),
-    "front-page": Kind("drupal", ERROR, "the front page of the site {} fails"),
+    "front-page": Kind("drupal", ERROR, "the front page fails", "la portada falla"),
     "site-failing": Kind("drupal", ERROR, "a further site fails", "un sitio adicional falla"),
+    "site-errors": Kind("drupal", ERROR, "pages fail for visitors", "hay páginas que fallan para los visitantes"),
+    "cron-failing": Kind("drupal", ERROR, "cron keeps failing", "cron falla una y otra vez"),
     "site-maintenance": Kind("drupal", ERROR),
     "site-closed": Kind("drupal", ERROR),
     "site-limit": Kind("drupal", NOTE),

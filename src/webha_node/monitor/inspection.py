@@ -24,7 +24,7 @@ CODES = (
     *("disk-read-only", "unit-stopped", "unit-disabled", "firewall-open", "node-certificate"),
     *("database-login", "database-unsafe", "web-configuration", "resource-failed", "code-changed"),
     *("release-differs", "uploads-local", "table-unsuitable", "site-interrupted", "site-incomplete"),
-    *("resource-missing", "gluster-peer", "backup-target", "backup-timer", "front-page"),
+    *("resource-missing", "gluster-peer", "backup-target", "backup-timer"),
 )
 
 
@@ -32,13 +32,15 @@ def get_result_path(site_name: str, query: str) -> Path:
     return RESULTS_DIR / f"{site_name}.{query.replace(' ', '-')}"
 
 
-def poll_findings(node: str) -> tuple[Problem, ...] | None:
-    """Return the last inspection's problems, or None before the first one. Start the next one if it is due."""
+def poll_findings(node: str, role_changed_at: float = 0.0) -> tuple[Problem, ...] | None:
+    """Return the last inspection's problems, or None before the first one. Start the next one if it is due.
+
+    Some checks run only on the active node, so one is also due when this node has got or lost that role.
+    """
     inspected_at = _read_change_time(FINDINGS_PATH)
     problems = parse_findings(FINDINGS_PATH.read_text(encoding="utf-8")) if inspected_at else None
-    is_due = is_inspection_due(
-        inspected_at, _read_change_time(lock.JOURNAL_PATH), time.time(), has_findings=bool(problems)
-    )
+    changed_at = max(_read_change_time(lock.JOURNAL_PATH), role_changed_at)
+    is_due = is_inspection_due(inspected_at, changed_at, time.time(), has_findings=bool(problems))
     if is_due and not silence.get_silence_reason(maintenance_seconds=float("inf")):
         run("systemctl", "start", "--no-block", INSPECTION_UNIT)
     if problems and node in maintenance.read_out_of_service_nodes():

@@ -17,14 +17,12 @@ from xml.etree.ElementTree import ParseError
 from webha_node.monitor import capacity, conditions
 from webha_node.monitor.inspection import FINDINGS_PATH, PLAN_PATH, get_result_path
 from webha_node.site import journal, layout, replacement, web_server
-from webha_node.site.application import Application
 from webha_node.site.apps import APPS
 from webha_node.site.model import Site
 from webha_node.site.transfer.importer import IMPORT_MARKER_TABLE, IMPORT_RECORD_FILE
 from webha_node.system import crm_mon, files, lock, sql, vip
 from webha_node.system.commands import EXIT_TIMED_OUT, run
 from webha_node.upkeep.pool import has_rejected_peer
-from webha_node.values import load_values
 
 Values = capacity.Values
 Check = tuple[str, str, Callable[[], object]]  # a problem's code, the site or unit that it concerns, and its condition
@@ -77,10 +75,8 @@ def _list_site_checks(site: InspectedSite) -> Iterator[Check]:
     yield "uploads-local", site.name, lambda: _read_local_path_kinds(site) - {"code"}
     yield "table-unsuitable", site.name, lambda: _query(conditions.build_table_check_query(site.database))
     yield "release-differs", site.name, lambda: web_server.is_serving_former_release(Path(site.root))
-    yield "site-interrupted", site.name, lambda: _can_check_data(site) and _is_interrupted(site)
-    yield "site-incomplete", site.name, lambda: _can_check_data(site) and _has_lost_data(site)
-    if not site.further_name:  # webha-watch itself requests the pages of the further sites
-        yield "front-page", site.name, lambda: _can_check_data(site) and _is_page_failing(site)
+    yield "site-interrupted", site.name, lambda: can_check_data(site) and _is_interrupted(site)
+    yield "site-incomplete", site.name, lambda: can_check_data(site) and _has_lost_data(site)
 
 
 def _read_output(*command: str) -> str:
@@ -144,7 +140,7 @@ def _read_local_path_kinds(site: Site) -> set[str]:
     return {line.partition("\t")[0] for line in lines if "\t" in line}
 
 
-def _can_check_data(site: Site) -> bool:
+def can_check_data(site: Site) -> bool:
     """Return True on the active node, because only that one sees whether a job is still replacing the data."""
     if not vip.is_vip_local(site.vip):
         return False
@@ -153,7 +149,7 @@ def _can_check_data(site: Site) -> bool:
     return True
 
 
-def _list_tables(site: Site) -> list[str]:
+def list_tables(site: Site) -> list[str]:
     return _query(f"SELECT table_name FROM information_schema.tables WHERE table_schema='{site.database}'")
 
 
@@ -161,20 +157,14 @@ def _is_interrupted(site: Site) -> bool:
     if replacement.read_marker(Path(site.root)):
         return True
     update = journal.read_entry(Path(site.root))
-    return bool(update and update.is_unfinished) or IMPORT_MARKER_TABLE in _list_tables(site)
+    return bool(update and update.is_unfinished) or IMPORT_MARKER_TABLE in list_tables(site)
 
 
 def _has_lost_data(site: InspectedSite) -> bool:
     app, had_data = APPS[site.app], site.is_installed or Path(site.root, IMPORT_RECORD_FILE).exists()
     if not (app.tables and had_data):
         return False
-    return not Path(site.root, app.settings).exists() or not _list_tables(site)
-
-
-def _is_page_failing(site: InspectedSite) -> bool:
-    if APPS[site.app].tables and not _list_tables(site):
-        return False
-    return bool(Application(load_values(Site, "site")).describe_page_failure())
+    return not Path(site.root, app.settings).exists() or not list_tables(site)
 
 
 def _expire_scan_results(site: Site) -> None:
@@ -205,9 +195,13 @@ def evaluate_condition(condition: Callable[[], object], last_result: bool) -> bo
     return results[-1]
 
 
-def main(values: Values) -> None:
+def read_plan() -> Plan:
     stored = json.loads(PLAN_PATH.read_text(encoding="utf-8"))["plan"]
-    plan = Plan(**stored | {"sites": [InspectedSite(**site) for site in stored["sites"]]})
+    return Plan(**stored | {"sites": [InspectedSite(**site) for site in stored["sites"]]})
+
+
+def main(values: Values) -> None:
+    plan = read_plan()
     FINDINGS_PATH.parent.mkdir(parents=True, exist_ok=True)
     for site in plan.sites:
         _expire_scan_results(site)

@@ -31,6 +31,7 @@ LOG_DIR = Path("/var/log")
 FILES = {
     "web": {"apache2/access.log": "", "apache2/error.log": ""},
     "php": {"apache2/error.log": r"\[(php\d*|proxy_fcgi):|PHP ", "php*-fpm.log": r"\] (WARNING|ERROR|ALERT)"},
+    "slow": {"apache2/php-slow.log": ""},
 }
 UNITS = {
     "database": ("mariadb.service", "webha-galera-keeper.service"),
@@ -54,7 +55,7 @@ _TIME_FORMATS = (
     (re.compile(r"^\[(\d\d-\w{3}-\d{4} [\d:]{8})(\.\d+)?\] "), "%d-%b-%Y %H:%M:%S"),
 )
 
-Entry = tuple[float, str, str]
+LogEntry = tuple[float, str, str]
 
 
 def main(_: Values) -> None:
@@ -62,7 +63,9 @@ def main(_: Values) -> None:
     request, now = ReadLogs(**json.load(sys.stdin)), time.time()
     call_on_hangup(lambda: os._exit(1))
     # In this order, the whole error log replaces PHP's part of it.
-    files = {name: lines for kind in ("php", "web") if kind in request.kinds for name, lines in FILES[kind].items()}
+    files = {
+        name: lines for kind in ("slow", "php", "web") if kind in request.kinds for name, lines in FILES[kind].items()
+    }
     patterns = {
         path: lines
         for name, lines in files.items()
@@ -74,7 +77,7 @@ def main(_: Values) -> None:
     history = [
         parse_lines(_read_history(path, sizes[path], request.since), path.name, patterns[path]) for path in sizes
     ]
-    history += [_read_journal(*units, f"--since=@{request.since:.6f}", f"--until=@{now:.6f}")] if units else []
+    history += [read_journal(*units, f"--since=@{request.since:.6f}", f"--until=@{now:.6f}")] if units else []
     _print_entries(entry for entry in heapq.merge(*history) if entry[0] >= request.since)
     print("null", flush=True)
     if request.follow:
@@ -82,7 +85,7 @@ def main(_: Values) -> None:
         for path, size in sizes.items():
             new_lines = _read_output("tail", "-F", "-s", "0.3", "-c", f"+{size + 1}", str(path))
             sources.append(parse_lines(new_lines, path.name, patterns[path]))
-        sources += [_read_journal(*units, f"--since=@{now:.6f}", "--follow", "--no-tail")] if units else []
+        sources += [read_journal(*units, f"--since=@{now:.6f}", "--follow", "--no-tail")] if units else []
         for source in sources:
             threading.Thread(target=_print_entries, args=(source, True)).start()
 
@@ -102,7 +105,7 @@ def _list_units(request: ReadLogs) -> Iterator[str]:
         yield sites.add_label(fpm.SITE_UNIT, request.site or "*")
 
 
-def _print_entries(entries: Iterable[Entry], flush: bool = False) -> None:
+def _print_entries(entries: Iterable[LogEntry], flush: bool = False) -> None:
     for entry in entries:
         print(f"{json.dumps(entry)}\n", end="", flush=flush)  # one write, because threads share the stream
 
@@ -118,7 +121,7 @@ def _read_history(path: Path, size: int, since: float) -> Iterator[bytes]:
             yield line
 
 
-def parse_lines(lines: Iterable[bytes], source: str, pattern: str) -> Iterator[Entry]:
+def parse_lines(lines: Iterable[bytes], source: str, pattern: str) -> Iterator[LogEntry]:
     """Yield the entries that match ``pattern``. A line without a time continues the previous entry."""
     at, is_wanted = 0.0, False
     for line in lines:
@@ -139,7 +142,7 @@ def _parse_time(text: str, time_format: str) -> float:
     return datetime.strptime(text, time_format).timestamp()
 
 
-def _read_journal(*options: str) -> Iterator[Entry]:
+def read_journal(*options: str) -> Iterator[LogEntry]:
     fields = "--output-fields=MESSAGE,SYSLOG_IDENTIFIER"
     for line in _read_output("journalctl", "--quiet", "--all", "--output=json", fields, *options):
         record = json.loads(line)

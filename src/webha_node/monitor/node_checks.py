@@ -5,7 +5,15 @@ from collections.abc import Callable, Iterable
 from dataclasses import asdict, dataclass
 from typing import NamedTuple
 
-from webha_node.monitor import brick_problems, capacity, insecure_versions, path_problems, site_activity, site_limits
+from webha_node.monitor import (
+    brick_problems,
+    capacity,
+    insecure_versions,
+    path_problems,
+    site_activity,
+    site_health,
+    site_limits,
+)
 from webha_node.monitor.state import Problem, create_problem
 from webha_node.system import behind
 
@@ -67,6 +75,7 @@ CHECKS = (
     Check(brick_problems.CODES, lambda values: brick_problems.find_problems(values.brick), interval=30),
     Check(("brick-not-durable",), lambda values: brick_problems.check_durability(values.brick), interval=300),
     Check(site_limits.CODES, lambda values: site_limits.find_problems(values.root, values.brick, values.cluster), 30),
+    Check(site_health.CODES, lambda values: site_health.find_problems(values.brick), interval=10),
     _build_activity_check(site_activity.ALERT_CODES, interval=60),
     _build_activity_check(site_activity.NOTE_CODES, interval=0),
     Check((insecure_versions.CODE,), lambda values: insecure_versions.find_problems(values.root), is_in_status=False),

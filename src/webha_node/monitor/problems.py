@@ -107,7 +107,7 @@ def _find_site_problems(facts: MonitorSnapshot, now: float) -> Iterator[Problem]
     """Yield the problems of single sites, on a cluster that has several."""
     for name in facts.overloaded_sites:
         message = f"the site {name} is overloaded: its visitors get 503 because all of its PHP workers are busy"
-        yield create_problem("overload", message, f"webha logs web --site {name}", name)
+        yield create_problem("overload", message, f"webha traffic --site {name}", name)
     for name, points in (facts.further_points or {}).items() if facts.point_age else ():
         for problem in backup_problems.find_problems(points, facts.point_age, now):
             yield replace(problem, text=f"site {name}: {problem.text}", about=name)
@@ -176,7 +176,7 @@ def _find_node_problems(facts: MonitorSnapshot, now: float) -> Iterator[Problem]
         yield create_problem("table-lock", facts.table_lock, "mariadb -e 'SHOW PROCESSLIST'")
     if facts.seen.overloaded and not facts.overloaded_sites:
         message = "overloaded: visitors get 503 because all PHP workers are busy"
-        yield create_problem("overload", message, "tail /var/log/apache2/access.log; top")
+        yield create_problem("overload", message, "webha traffic")
     for directory, free_ratio in facts.seen.disk_free.items():
         if free_ratio < capacity.FULL_RATIO:
             yield create_problem(

@@ -12,7 +12,7 @@ from webha_node.gluster import heal_pause
 from webha_node.gluster.verification import PROBE_PREFIX
 from webha_node.monitor.space_users import describe_site_sizes
 from webha_node.monitor.state import Problem, create_problem
-from webha_node.site.closure import get_local_marker
+from webha_node.site.closure import BY_OWNER, get_local_marker
 from webha_node.site.model import Site, list_further_sites
 from webha_node.system import files, sites, sql
 from webha_node.system.commands import capture_stdout
@@ -41,7 +41,11 @@ def find_problems(volume: str, brick: str, cluster: str) -> Iterator[Problem]:
         text = f"the site {name} has used all of its {resource}"
         yield create_problem("site-limit", text, f"systemctl status {Account(name).slice}", key)
     for name in names or [sites.FIRST_SITE]:
-        if get_local_marker(sites.get_site_root(volume, name)).exists():
+        marker = get_local_marker(sites.get_site_root(volume, name))
+        if files.read_text_or_empty(marker) == BY_OWNER:
+            command = TaskHint("open", site=name if names else "").line
+            yield create_problem("site-closed", f"the site {name} was closed by webha close", command, name)
+        elif marker.exists():
             command = TaskHint("clean", site=name, confirm=cluster).line
             text = f"the site {name} was closed by webha clean. Patch it first: the next clean opens it"
             yield create_problem("site-closed", text, command, name)

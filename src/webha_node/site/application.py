@@ -187,6 +187,9 @@ class Application:
     def describe_page_failure(self) -> str:
         """Return why this node does not serve the front page. Maintenance and overload are no failures here."""
         page = self.fetch_front_page()
+        # Another application's front page may be empty by design.
+        if page.is_aborted and not page.omits_end_tags and (page.text or not (self.root / apps.PHP.settings).exists()):
+            return "its front page is incomplete" if page.text else "its front page is empty"
         if page.is_served or page.state in ("maintenance", "overloaded"):
             return ""
         return f"its front page answers {page.status}" if page.status else "its front page does not answer"

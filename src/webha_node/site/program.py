@@ -24,6 +24,7 @@ from webha_node import protocol
 from webha_node.gluster import healing
 from webha_node.site import (
     change,
+    closure,
     code_repair,
     drush_runner,
     first_release,
@@ -50,7 +51,7 @@ from webha_node.sql import database
 from webha_node.system.commands import wait_until
 from webha_node.system.disk_space import refuse_if_disk_fills
 from webha_node.system.files import open_lock_file
-from webha_node.system.hints import OptionHint
+from webha_node.system.hints import OptionHint, TaskHint
 from webha_node.system.refusal import ChangeError, ChangeRefusedError, exit_with_error
 from webha_node.system.sites import MOUNT_CACHE_SECONDS, get_site_path, get_site_root, get_volume_mount
 from webha_node.values import load_values
@@ -230,6 +231,21 @@ def print_identical_settings(application: Application, other: str) -> None:
     print("\n".join(own_settings.list_identical_files(application.root, other_root)))
 
 
+def set_closing_message(application: Application, message: str | None) -> None:
+    root = application.root
+    if message is None and (root / closure.MARKER).exists():
+        command = TaskHint("clean", site=application.site.name, confirm="CLUSTER")
+        raise ChangeRefusedError(f"the site was closed because it was hacked: patch it, and open it with {command}")
+    if message is not None:
+        processes.require_closing_rule(root, closure.get_unavailable_page(root))
+    closure.set_marker(root / closure.OWNER_MARKER, message is not None, message or "")
+
+
+def follow_mode(application: Application) -> None:
+    mode.follow_mode(application.root)
+    closure.follow_marker(application.root)
+
+
 def check_front_page(application: Application) -> None:
     print(application.describe_page_failure())
 
@@ -343,8 +359,9 @@ PER_NODE_ACTIONS: dict[type[protocol.SiteRequest], Callable[..., None]] = {
     protocol.ShareNewSessions: lambda application: migrations.share_new_sessions(application.root),
     protocol.HandOverFiles: lambda application: migrations.hand_over_files(application.root),
     protocol.SetSiteClosed: processes.set_site_closed,
+    protocol.SetClosingMessage: set_closing_message,
     protocol.SetMode: set_mode,
-    protocol.FollowMode: lambda application: mode.follow_mode(application.root),
+    protocol.FollowMode: follow_mode,
     protocol.StopSite: processes.stop_site,
 }
 LOCKED_ACTIONS: dict[type[protocol.SiteRequest], Callable[..., None]] = {

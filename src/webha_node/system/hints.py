@@ -127,10 +127,15 @@ def format_assignment(key: str, value: str | int) -> str:
     return f"--data {key}={_quote_value(value)}"
 
 
-def format_logs_command(kind: str, site: str = "") -> str:
-    """Return the command that shows a kind of logs. Only ``webha`` has it."""
+def format_console_command(name: str, words: str = "", site: str = "") -> str:
+    """Return a command that only ``webha`` has."""
     with use_style(replace(get_style(), is_webha=True)):
-        return f"{TaskHint('logs')} {kind}" + (f" --site {site}" if site else "")
+        return " ".join(filter(None, (str(TaskHint(name, site=site)), words)))
+
+
+def format_logs_command(kind: str, site: str = "") -> str:
+    """Return the command that shows a kind of logs."""
+    return format_console_command("logs", kind + (f" --site {site}" if site else ""))
 
 
 def format_limit_advice() -> str:

@@ -108,6 +108,8 @@ SECTIONS = {
             scope=Scope(("site_keep",), nodes=NeededNodes.MAJORITY, applies_source=True),
         ),
         _build_site_command("rollback", "Return to an earlier release.", "--site main", scope=_EMERGENCY),
+        _build_site_command("close", "Show visitors a page with 503.", '--message "Back at noon."', scope=_EMERGENCY),
+        _build_site_command("open", "Open a closed site again.", "--site main", scope=_EMERGENCY),
         _build_site_command("export_site", "Download the code, database and uploads.", "--to export", asks=False),
         _build_site_command("clean", "Shut an intruder out of a hacked site.", "--confirm hacloud --closed"),
     ),

@@ -35,6 +35,7 @@ class Page:
     is_aborted: bool = field(default=False, compare=False)  # the status is good, but the page is blank or has no end
     fatal_error: str = field(default="", compare=False)  # PHP's message, which only an update's check gets
     links: Sequence[str] = field(default=(), compare=False)  # the paths of the site's pages that it links to
+    omits_end_tags: bool = field(default=False, compare=False)  # as a minifier leaves it
 
     @property
     def is_served(self) -> bool:
@@ -90,6 +91,7 @@ def _parse_page(status: int, body: str, state: str, site_url: re.Pattern[str]) -
         is_aborted and status == http.client.OK,
         ascii(unquote(fatal_error[1])[:300])[1:-1] if fatal_error else "",
         list(filter(_PAGE_PATH_PATTERN.fullmatch, targets)),
+        "<body" in text and "</head>" not in text,
     )
 
 

@@ -31,13 +31,15 @@ from webha_node.acme.dns_check import CHALLENGE_DIR
 from webha_node.acme.program import LOCAL_BUNDLE_PATH
 from webha_node.failover import stall_probe
 from webha_node.gluster.verification import COMPLETE_MARKER_PATH
+from webha_node.monitor import notices
 from webha_node.monitor.page import live
 from webha_node.site import page_store
-from webha_node.site.closure import get_local_marker
+from webha_node.site.closure import get_local_marker, get_unavailable_page
 from webha_node.site.compressed_roots import READY_FILE
 from webha_node.site.webroot import get_document_root
 from webha_node.system.sites import add_label
 from webha_node.system.vip import HANDOVER_MARKER_PATH
+from webha_node.traffic.recorder import APACHE_LOG_DIR
 from webha_node.web.account import Account
 from webha_node.web.apache import APACHE_PID_FILE
 from webha_node.web.fpm import (
@@ -76,6 +78,8 @@ _PATHS = (
     get_document_root(),
     get_document_root().with_name(READY_FILE),
     get_local_marker(VOLUME),
+    get_unavailable_page(VOLUME),
+    notices.NOTICES_DIR,
     VOLUME,
     SITE_CERTIFICATE_PATH,
     STATUS_HTPASSWD_PATH,
@@ -110,7 +114,6 @@ TypesConfig /etc/mime.types
 DirectoryIndex index.php
 AddOutputFilterByType DEFLATE text/html
 ErrorLog {folder}/error.log
-LogFormat "%h %r" combined
 Listen 127.0.0.1:{http}
 Listen 127.0.0.1:{https}
 <Directory />
@@ -160,6 +163,7 @@ class Server:
         self.write("/fpm.conf", f"[global]\nerror_log = {folder}/fpm.log\n{pools}")
         self.write(PREPEND_SCRIPT_PATH, rendered["apache/prepend.php.j2"])
         self.write(f"{ACCOUNT.config_dir}/publish-upload.php", rendered["apache/publish-upload.php.j2"])
+        self.write(f"{ACCOUNT.config_dir}/notices.php", rendered.get("site/notices.php.j2", ""))
         self.write(f"{HEALTH_DIR}/index.php", rendered["apache/health.php.j2"])
         self.write(f"{HEALTH_DIR}/active.php", rendered.get("apache/active.php.j2", ""))
 
@@ -170,6 +174,7 @@ class Server:
         for path in map(str, _PATHS):
             text = text.replace(path, f"{self.folder}{path}")
         text = text.replace(str(APACHE_PID_FILE), f"{self.folder}/pid")
+        text = text.replace(str(APACHE_LOG_DIR), str(self.folder))
         return text.replace("0x57480000", hex(self.semaphores))
 
     def write(self, path: str, text: str) -> Path:
@@ -269,6 +274,7 @@ def _start_daemon(stack: ExitStack, folder: Path, *command: str) -> subprocess.P
 def _write_files(server: Server) -> None:
     server.write(str(live.STATUS_PAGE_PATH), "the state")
     server.write(LOAD_PATH, "0.10 0.10 0.10 1/200 999")  # other tests keep this machine busy
+    server.write(str(get_unavailable_page(VOLUME)), "The site is unavailable.")
     server.publish("index.php", "the site")
     Path(f"{server.folder}{VOLUME}").mkdir(parents=True, exist_ok=True)
     htpasswd = server.write(STATUS_HTPASSWD_PATH, render_htpasswd())

@@ -56,7 +56,10 @@ OTHER_DELAY_SECONDS = {
     "site-quiet-visited": (120.0, 300.0),
     "table-lock": (25.0, 60.0),
     "overload": (120.0, 300.0),  # one rejected request counts for a minute
-    "site-failing": (120.0, 300.0),  # a further site; it is checked once a minute
+    "front-page": (35.0, 60.0),  # several requests
+    "site-failing": (35.0, 60.0),
+    "site-errors": (15.0, 45.0),  # the failures have already lasted for a minute
+    "cron-failing": (15.0, 15.0),
     "path-blocked": (150.0, 300.0),  # three checks
     "path-mtu": (150.0, 300.0),
     "brick-away": (60.0, 300.0),
@@ -85,8 +88,12 @@ CLUSTER_WIDE_CODES = (
     *("uploads-local", "table-unsuitable", "site-interrupted", "site-incomplete", "front-page", "resource-missing"),
     *("gluster-peer", "backup-target", "version-insecure", "brick-differs", "backup-unverified", "prune-failed"),
     *("volume-full", "heal-paused", "site-closed", "site-limit", "site-quiet-visited", "mail-waiting"),
+    *("site-errors", "cron-failing"),
     *PATH_CODES,
 )
+# Only the active node checks for these. After a failover, its successor gets some time to find them again.
+ACTIVE_NODE_CODES = ("front-page", "site-failing", "site-interrupted", "site-incomplete", "site-quiet-visited")
+TAKEOVER_SECONDS = 300.0
 SHARED_NODE_CODES = ("brick-away",)  # also one topic, but part of the node's topic on a node that cannot serve
 _LASTING_CODE = "node-behind"  # it keeps a node's outage open until a person acts, so it needs an alert of its own
 
@@ -243,6 +250,9 @@ class AlertSelector:
         self._due_since: dict[str, float] = {}  # topic to the time at which the first node should have sent its alert
         self._first_seen: dict[Problem, float] = {}  # by this node's clock, because another node's may be wrong
         self._previous_marks: AlertMarks = {}
+        self._finders: dict[str, set[str]] = {}  # topic to the nodes that last reported it
+        self._active_node: str | None = None
+        self._active_since = float("-inf")
 
     def select_update(self, view: ClusterView, marks: AlertMarks, now: float) -> AlertUpdate | None:
         """Return the alert that this node should send now, or None.
@@ -254,6 +264,7 @@ class AlertSelector:
         major_topics = {SITE_TOPIC, *view.nodes}
         outage_topics = {issue.matter for issue in issues if issue.matter in major_topics}
         open_topics = {topic for topic, (_, is_open) in marks.items() if is_open}
+        self._note_finders(view, open_topics, now)
         for topic, mark in marks.items():
             if not mark[1] and mark > self._previous_marks.get(topic, mark):
                 self._resolution_times.setdefault(topic, []).append(now)
@@ -281,6 +292,23 @@ class AlertSelector:
         return AlertUpdate(
             opened, resolved, tuple(issue for issue in issues if issue.matter in shown_topics), new_marks
         )
+
+    def _note_finders(self, view: ClusterView, open_topics: set[str], now: float) -> None:
+        finders: dict[str, set[str]] = {}
+        for node, report in view.reports.items():
+            for problem in report.problems:
+                finders.setdefault(_get_topic(node, problem), set()).add(node)
+        self._finders = {topic: nodes for topic, nodes in self._finders.items() if topic in open_topics} | finders
+        if view.active_node is None or view.active_node != self._active_node:
+            self._active_node, self._active_since = view.active_node, now
+
+    def _has_lost_finders(self, topic: str, view: ClusterView, now: float) -> bool:
+        """Return True if a problem of the whole cluster may have vanished only with the nodes that saw it."""
+        code, finders = topic.partition(" ")[0], self._finders.get(topic, set()) & set(view.nodes)
+        if code in ACTIVE_NODE_CODES:
+            return view.active_node not in finders and now - self._active_since < TAKEOVER_SECONDS
+        is_silent = [name not in view.reports or code in view.reports[name].unverified for name in finders]
+        return code in CLUSTER_WIDE_CODES and bool(is_silent) and all(is_silent)
 
     def _find_opened_topics(
         self, view: ClusterView, issues: Iterable[Issue], open_topics: set[str], now: float
@@ -318,7 +346,9 @@ class AlertSelector:
         troubled = {issue.matter for issue in issues}
         # A node that has just started counts as healthy only once it reports that it is ready.
         troubled |= {name for name in view.nodes if name not in view.reports or not view.reports[name].ready}
-        troubled |= {topic for topic in open_topics if _is_unverified(topic, view)}
+        troubled |= {
+            topic for topic in open_topics if _is_unverified(topic, view) or self._has_lost_finders(topic, view, now)
+        }
         self._clear_since = {topic: self._clear_since.get(topic, now) for topic in open_topics - troubled}
         resolved = {
             topic for topic, since in self._clear_since.items() if now - since >= self._get_resolve_delay(topic, now)

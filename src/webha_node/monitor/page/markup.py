@@ -5,6 +5,7 @@ from collections.abc import Collection, Iterable, Iterator
 from dataclasses import replace
 from html import escape
 
+from webha_node.monitor.page.plots import render_site_plots
 from webha_node.monitor.page.state import STATE_OK, STATE_PROBLEM, STATE_UNKNOWN, PageProblem, StatusPage
 from webha_node.monitor.page.style import CSS
 from webha_node.monitor.page.words import LAYER_TITLES, STRINGS_BY_LANGUAGE
@@ -79,6 +80,10 @@ class _PageRenderer:
         yield f"<p>{strings['more' if page.troubles else 'no problems']}</p>"
         yield f'<h2 id="layers-{self.language}">{strings["layers"]}</h2>'
         yield from self._render_layer_table()
+        for report in sorted(page.traffic, key=lambda report: report["site"]):
+            yield f"<h2>{strings['last day']}{escape(': ' + report['site']) if page.traffic[1:] else ''}</h2>"
+            yield f'<p class="soft">{strings["legend"]}</p>'
+            yield from render_site_plots(report, (failover.at for failover in page.failovers), page.at, strings)
         yield f"<h2>{strings['failovers']}</h2>"
         yield from self._render_list(self._render_failover(failover) for failover in reversed(page.failovers))
         if not page.failovers:

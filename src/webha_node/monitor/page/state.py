@@ -2,6 +2,7 @@
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
+from typing import Any
 
 from webha_node.monitor.state import Failover, Problem
 
@@ -42,6 +43,7 @@ class StatusPage:
     certificate: float | None = None  # When the certificate expires.
     work: tuple[tuple[str, str], ...] = ()  # Planned work: node (empty for the whole cluster) and description.
     details: Mapping[str, str] = field(default_factory=dict)  # Layer to a short summary of its state.
+    traffic: tuple[Mapping[str, Any], ...] = ()  # Each site's report of the last day.
     live: bool = False  # A node rewrites the page continuously.
 
     def get_layer_state(self, layer: str, node: str) -> str:

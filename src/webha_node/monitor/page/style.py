@@ -32,6 +32,13 @@ li.problem, li.unknown { color: inherit; border-color: var(--problem) }
 li.unknown { border-color: var(--unknown) }
 code { display: block; margin-top: .25rem; font: .9rem/1.5 ui-monospace, monospace }
 code::before { content: "$ "; color: var(--soft) }
+.plots { display: grid; grid-template-columns: repeat(auto-fit, minmax(min(20rem, 100%), 1fr)); gap: 1rem 2rem; \
+margin: .75rem 0 }
+figure { margin: 0; font-size: .85rem } figcaption { display: flex; justify-content: space-between; gap: .5rem }
+svg { display: block; width: 100%; height: 5rem; background: var(--box); fill: var(--link) }
+.errors svg { fill: var(--problem) } figure .top { gap: 0 }
+svg path { stroke: var(--text); stroke-width: 1.5px; vector-effect: non-scaling-stroke }
+svg .update { stroke-dasharray: 4 3 }
 .wide { overflow-x: auto }
 table { border-collapse: collapse; width: 100% }
 th, td { text-align: left; padding: .4rem .6rem .4rem 0; border-bottom: 1px solid var(--line); vertical-align: top; \

@@ -9,24 +9,20 @@ import shutil
 import ssl
 import subprocess
 import time
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import Generic, TypeVar
 
 from webha_node.backup import consistency, record
 from webha_node.backup.staging import BACKUP_WORK_DIR, STAGING_DIR
 from webha_node.monitor import conditions
-from webha_node.monitor.state import Problem, create_problem
-from webha_node.site.application import Application
 from webha_node.site.model import Site, list_further_sites
 from webha_node.site.transfer.importer import IMPORT_RECORD_FILE
 from webha_node.system import sites
 from webha_node.system.commands import capture_stdout, run
 from webha_node.system.disk_space import compute_reserve
 from webha_node.system.threads import start_isolated_thread
-from webha_node.system.vip import is_vip_local
 from webha_node.web.apache import fetch_served_certificate
-from webha_node.web.fpm import SITE_UNIT
 from webha_node.web.front_page import LOGIN_FILE
 
 T = TypeVar("T")
@@ -146,23 +142,7 @@ def list_overloaded_sites(now: float) -> tuple[str, ...]:
     return tuple(name for name in sites.list_sites_if_several() if is_overloaded(now, name))
 
 
-def find_failing_sites(active_address: str) -> Iterator[Problem]:
-    """Yield a problem for each further site that fails. Only the active node checks them."""
-    for site in list_further_sites() if is_vip_local(active_address) else ():
-        # If the address has left during the request, this node's database may have stopped, and not the site.
-        if (failure := _describe_failure(site)) and is_vip_local(active_address) and _has_data(site):
-            text = f"the site {site.name} fails: {failure}"
-            yield create_problem("site-failing", text, f"webha logs php --site {site.name}", site.name)
-
-
-def _describe_failure(site: Site) -> str:
-    # Apache's answer is the same for a missing PHP-FPM as for an overloaded one.
-    if run("systemctl", "is-active", sites.add_label(SITE_UNIT, site.name)).stdout.strip() in ("inactive", "failed"):
-        return "its PHP-FPM does not run"
-    return Application(site).describe_page_failure()
-
-
-def _has_data(site: Site) -> bool:
+def has_data(site: Site) -> bool:
     """Return False for a staging site that awaits its first copy."""
     is_staging = (sites.CONFIG_DIR / site.name / LOGIN_FILE).exists()
     return not is_staging or Path(site.root, IMPORT_RECORD_FILE).exists()
@@ -170,13 +150,15 @@ def _has_data(site: Site) -> bool:
 
 def read_further_backup_records() -> dict[str, Mapping[str, object]]:
     """Return each further site's record of its restore points; raise OSError if the volume is not mounted."""
-    return {site.name: read_backup_record(site.root) for site in list_further_sites() if _has_data(site)}
+    return {site.name: read_backup_record(site.root) for site in list_further_sites() if has_data(site)}
 
 
 def list_failed_units() -> tuple[str, ...] | None:
     """Return the failed systemd units, or None if systemd does not answer."""
     output = capture_stdout("systemctl", "list-units", "--failed", "--plain", "--no-legend", "--no-pager")
-    return None if output is None else parse_failed_units(output)
+    # One failed run of cron is no reason for an alert, and site_health reports several.
+    units = parse_failed_units(output or "")
+    return None if output is None else tuple(unit for unit in units if not unit.startswith("webha-cron"))
 
 
 def parse_failed_units(output: str) -> tuple[str, ...]:

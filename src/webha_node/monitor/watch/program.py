@@ -9,11 +9,12 @@ from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
+from typing import Any
 
 from webha_node.acme import report as acme_report
 from webha_node.failover import eviction
 from webha_node.galera.table_locks import find_table_lock
-from webha_node.monitor import capacity, inspection, metrics, state
+from webha_node.monitor import capacity, inspection, inspector, metrics, notices, state
 from webha_node.monitor.alerts.events import NodeReport
 from webha_node.monitor.alerts.notifier import Notifier
 from webha_node.monitor.alerts.silence import find_running_command
@@ -24,24 +25,26 @@ from webha_node.monitor.page import live
 from webha_node.monitor.page.markup import render_status_page
 from webha_node.monitor.problems import MonitorSnapshot, find_problems, find_unverifiable_codes, is_donor_message
 from webha_node.monitor.state import Measurements, Problem
-from webha_node.monitor.watch import checks
+from webha_node.monitor.watch import checks, front_pages
 from webha_node.monitor.watch.checks import PeriodicCheck
 from webha_node.monitor.watch.failovers import FailoverHistory
 from webha_node.monitor.watch.queue_timeouts import QueueTimeoutWatcher
+from webha_node.protocol import ReadTraffic
 from webha_node.system import maintenance, readiness, vip
 from webha_node.system.corosync_log import DepartureTracker
 from webha_node.system.readiness import ReadinessReport
+from webha_node.system.threads import start_isolated_thread
 from webha_node.system.votequorum import Votequorum
+from webha_node.traffic.recorder import Recorder
+from webha_node.traffic.report import build_reports
+from webha_node.traffic.store import DAY_SECONDS, move_records_to_volume
+from webha_node.traffic.tally import SLOT_SECONDS
 from webha_node.upkeep import postponed_upgrades
 
 ROUND_INTERVAL_SECONDS = 5.0  # Time between two writes of the state file.
 # The webha-ready checks that must pass to serve the site.
 SERVING_CHECKS = ("volume", "database", "web server", "public link")
 STALLED_FRACTION = 0.5  # of the time in which flow control pauses writes
-_OWN_CHECKS = (  # apart from CHECKS, because their imports would slow the status down
-    Check(inspection.CODES, lambda values: inspection.poll_findings(values.name)),
-    Check(("site-failing",), lambda values: checks.find_failing_sites(values.vip)),
-)
 
 
 class NodeMonitor:
@@ -63,9 +66,16 @@ class NodeMonitor:
             lambda: checks.fetch_certificate_expiry(values.site), 60 if values.acme else 3600
         )
         self.vip_responders = PeriodicCheck(lambda: checks.find_vip_mac_addresses(values.vip), 30)
+        self._role = (vip.is_vip_local(values.vip), 0.0)  # whether this node is active, and since when
+        pages = front_pages.FrontPageWatcher()
+        own_checks = (  # apart from CHECKS, because their imports would slow the status down
+            Check(inspection.CODES, lambda values: inspection.poll_findings(values.name, self._role[1])),
+            Check(front_pages.CODES, lambda values: pages.find_problems(values.vip), interval=10),
+        )
+        self.traffic = PeriodicCheck(self._read_last_day, 120)
         self.node_checks = {
             check.codes: PeriodicCheck(partial(check.run, values), check.interval)
-            for check in (*_OWN_CHECKS, *CHECKS)
+            for check in (*own_checks, *CHECKS)
             if check.interval
         }
         self.node_checks[PATH_CHECK.codes] = PeriodicCheck(self._check_paths_to_members, 60)
@@ -85,6 +95,9 @@ class NodeMonitor:
         nodes = {name: address for name, address in self.values.nodes.items() if view and name in view.members}
         return PATH_CHECK.run(replace(self.values, nodes=nodes)) if view else None
 
+    def _read_last_day(self) -> list[dict[str, Any]]:
+        return build_reports(self.values.brick, ReadTraffic(time.time() - DAY_SECONDS, time.time()))
+
     def start_checks(self) -> None:
         """Start the threads for the checks that apply to this node and for sending alerts."""
         for check in (self.members, self.disks, self.bricks, self.heal, self.units, self.vip_responders):
@@ -99,6 +112,8 @@ class NodeMonitor:
             self.certificate_expiry.start()
         if self.values.fencing:
             self.fencing.start()
+        if self.values.page:
+            self.traffic.start()
         self.notifier.start()
 
     def collect_snapshot(self, now: float) -> MonitorSnapshot:
@@ -212,6 +227,8 @@ class NodeMonitor:
     def report_status(self, facts: MonitorSnapshot, problems: Collection[Problem], now: float) -> None:
         """Publish this node's report, send alerts, and write the status page if it is enabled."""
         values, planned, holds = self.values, maintenance.read_out_of_service_nodes(), bool(facts.seen.holds_vip)
+        if holds != self._role[0]:
+            self._role = holds, now
         failovers = self.failovers.update_history(
             self.notifier.reports, problems, planned, holds=holds, now=now, command=find_running_command()
         )
@@ -220,10 +237,13 @@ class NodeMonitor:
         view = self.notifier.publish_and_alert(
             problems, own_report, quorate=bool(facts.seen.quorum), now=now, resting=planned
         )
+        with suppress(OSError):
+            notices.publish_notices(view, now, has_channel=bool(self.notifier.channels.names))
         if values.page:
             page = live.build_live_page(
                 view, facts, planned, failovers, cluster=values.cluster, encrypted=bool(values.https), now=now
             )
+            page = replace(page, traffic=tuple(self.traffic.get_latest_result() or ()))
             state.write_or_log(live.STATUS_PAGE_PATH, render_status_page(page))
 
 
@@ -247,12 +267,27 @@ def can_serve_site(readiness_report: ReadinessReport | None) -> bool | None:
     )
 
 
+def start_recording(values: Values) -> None:
+    """Start the threads that record the sites' traffic, and that move the records to the volume."""
+    recorder = Recorder(values.name, values.brick)
+    recording: PeriodicCheck[None] = PeriodicCheck(lambda: recorder.record(inspector.read_plan().sites), SLOT_SECONDS)
+
+    def record_after_each_slot() -> None:
+        while True:
+            recording.run_once()
+            time.sleep(SLOT_SECONDS - time.time() % SLOT_SECONDS)
+
+    start_isolated_thread(record_after_each_slot)
+    PeriodicCheck(lambda: move_records_to_volume(values.root), 3).start()
+
+
 def main(values: Values) -> None:
     """Run the monitoring loop forever."""
     monitor = NodeMonitor(values)
     if not values.page:
         live.STATUS_PAGE_PATH.unlink(missing_ok=True)
     monitor.start_checks()
+    start_recording(values)
     time.sleep(2)  # Most checks have finished by then.
     while True:
         now = time.time()

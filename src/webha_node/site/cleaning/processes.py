@@ -24,13 +24,23 @@ _SPOOL_DIR, _LINGER_DIR = Path("/var/spool/cron"), Path("/var/lib/systemd/linger
 _TIMEOUT_SECONDS = 60
 
 
-def set_site_closed(application: Application, is_closed: bool) -> None:
-    """Close or open the site on the volume. The nodes follow with their next check of the release."""
-    root = application.root
+def require_closing_rule(root: Path, path: Path) -> None:
+    """Raise ChangeRefusedError unless the site's virtual host uses this file of :mod:`closure`."""
     virtual_host = sites.get_site_path(APACHE_DIR / "sites-enabled/webha.conf", root)
-    if str(closure.get_local_marker(root)) not in virtual_host.read_text(encoding="utf-8"):
+    if str(path) not in virtual_host.read_text(encoding="utf-8"):
         raise ChangeRefusedError(f"Apache's configuration is too old to close a site: run {TaskHint('deploy')} first")
+
+
+def set_site_closed(application: Application, is_closed: bool) -> None:
+    """Close or open the site on the volume. The nodes follow with their next check of the release.
+
+    Prints a line if the site stays closed for its owner.
+    """
+    root = application.root
+    require_closing_rule(root, closure.get_local_marker(root))
     closure.set_marker(root / closure.MARKER, is_closed)
+    if (root / closure.OWNER_MARKER).exists():
+        print(closure.BY_OWNER)
 
 
 def create_kept_dir(label: str) -> Path:

@@ -1,0 +1,105 @@
+"""Turn what is new in this node's logs into records. webha-watch runs this all the time."""
+
+import time
+from collections import defaultdict
+from collections.abc import Sequence
+from functools import partial
+from pathlib import Path
+from statistics import fmean
+
+from webha_node.failover.vitals import DiskProbe
+from webha_node.monitor.logs import read_journal
+from webha_node.site.model import Site
+from webha_node.site.webroot import get_document_root
+from webha_node.system import files
+from webha_node.system.sites import get_site_path
+from webha_node.system.vip import is_vip_local
+from webha_node.traffic import access_log, cpu_use, follower, php_logs, query_log, store
+from webha_node.traffic.tally import SLOT_SECONDS, Subject, Tally
+
+APACHE_LOG_DIR, QUERY_LOG = Path("/var/log/apache2"), Path("/var/log/mysql/webha-slow.log")
+PHP_SLOW_LOG = "php-slow.log"  # beside Apache's logs, with which it is rotated
+SLOW_WRITE_SECONDS, BUSY_SHARE = 0.05, 0.8
+_PARSERS = {
+    "access.log": access_log.count_requests,
+    "error.log": php_logs.count_errors,
+    PHP_SLOW_LOG: php_logs.count_traces,
+}
+_CRON_UNIT = "webha-cron.service"
+_DISK_PROBES, _CRON_SHARE = 3, 0.1
+
+
+class Recorder:
+    """The reader of one node's logs and load."""
+
+    def __init__(self, node: str, brick: str) -> None:
+        self._node, self._follower = node, follower.LogFollower(store.SPOOL_DIR / "positions.json")
+        self._disk = DiskProbe(("/var/lib/mysql", f"{brick}/.glusterfs"))
+        self._tallies: dict[tuple[str, int], Tally] = defaultdict(Tally)
+        self._recorded_at, self._cpu_times = time.time(), cpu_use.read_cpu_times()
+        self._releases: dict[str, Path] = {}
+
+    def _find_tally(self, site: str, at: float) -> Tally:
+        return self._tallies[site, int(at // SLOT_SECONDS * SLOT_SECONDS)]
+
+    def record(self, sites: Sequence[Site]) -> None:
+        """Store what has happened since the last call. Raises OSError."""
+        files.ensure_readable_directory(store.SPOOL_DIR.parent)
+        store.SPOOL_DIR.mkdir(mode=0o700, exist_ok=True)
+        since, self._recorded_at = self._recorded_at, time.time()
+        for site in sites:
+            self._read_web_logs(site)
+            if is_vip_local(site.vip):
+                unit = f"--unit={get_site_path(_CRON_UNIT, site.root)}"
+                journal = read_journal(unit, f"--since=@{since:.6f}", f"--until=@{self._recorded_at:.6f}")
+                php_logs.count_cron_jobs(journal, partial(self._find_tally, site.name))
+            self._note_update(site)
+        self._read_query_log(sites)
+        self._note_load(sites)
+        self._store_tallies()
+        store.drop_excess_records()
+
+    def _read_web_logs(self, site: Site) -> None:
+        for name, count_lines in _PARSERS.items():
+            log = get_site_path(APACHE_LOG_DIR / name, site.root)
+            for index, lines in enumerate(self._follower.read_blocks(log), 1):
+                count_lines(lines, partial(self._find_tally, site.name))
+                if index % 10 == 0:  # a long backlog must not fill the memory
+                    self._store_tallies()
+            follower.rotate_if_large(log, "apache2")
+
+    def _read_query_log(self, sites: Sequence[Site]) -> None:
+        names = {site.user: site.name for site in sites}
+        for lines in self._follower.read_blocks(QUERY_LOG):
+            for query in (query for query in query_log.parse_queries(lines) if query.user in names):
+                self._find_tally(names[query.user], query.ended_at).add(Subject.QUERIES, query.text, query.seconds)
+        follower.rotate_if_large(QUERY_LOG, "mariadb")
+
+    def _note_update(self, site: Site) -> None:
+        link = get_document_root(site.root)
+        release = link.readlink() if link.is_symlink() else link
+        if self._releases.setdefault(site.name, release) != release and is_vip_local(site.vip):
+            self._find_tally(site.name, self._recorded_at - 1).add(Subject.UPDATES, release.name)
+        self._releases[site.name] = release
+
+    def _note_load(self, sites: Sequence[Site]) -> None:
+        """Add a slow disk for every site, and the use of the CPUs for those that may have felt it."""
+        former, self._cpu_times = self._cpu_times, cpu_use.read_cpu_times()
+        used = cpu_use.subtract_readings(self._cpu_times, former)
+        capacity = used.get(cpu_use.CAPACITY, 0)
+        write_seconds = fmean(self._disk.probe_once() for _ in range(_DISK_PROBES))
+        for site in sites:
+            tally = self._find_tally(site.name, self._recorded_at - SLOT_SECONDS / 2)
+            is_busy = used.get(cpu_use.BUSY, 0) > BUSY_SHARE * capacity and tally.count(Subject.URLS)
+            if is_busy or used.get(cpu_use.name_cron_consumer(site.name), 0) > _CRON_SHARE * SLOT_SECONDS:
+                for consumer, seconds in used.items():
+                    tally.add(Subject.CPU, consumer, seconds)
+            if write_seconds >= SLOW_WRITE_SECONDS:
+                tally.add(Subject.DISKS, self._node, write_seconds)
+
+    def _store_tallies(self) -> None:
+        while self._tallies:
+            (site, at), tally = self._tallies.popitem()
+            if any(tally.tables.values()):
+                store.add_record(site, at, self._node, tally)
+        self._follower.save_positions()

@@ -1,0 +1,3 @@
+from .records import recording
+
+__all__ = ["recording"]
