@@ -22,7 +22,7 @@ _SECTIONS: dict[str, tuple[str, Callable[[Report], str]]] = {
     "clients": ("Clients by PHP time", "{address}".format_map),
     "agents": ("User agents", "{agent}".format_map),
     "uncached": ("Not cached because", "{reason}".format_map),
-    "waits": ("Slow requests were in", "{component}, which {activity} {file}".format_map),
+    "waits": ("Slow requests were in", "{component} ({file}), which {activity}".format_map),
     "hosts": ("Outside hosts", "{host}".format_map),
     "queries": ("Slow queries", "{query}".format_map),
     "cron_jobs": ("Slow cron jobs", "{job}".format_map),

@@ -94,6 +94,8 @@ def _build_report(brick: str, site: str, request: ReadTraffic) -> tuple[tuple[fl
     steps: dict[int, Tally] = defaultdict(Tally)
     records = store.read_records(brick, site, request.since // SLOT_SECONDS * SLOT_SECONDS, request.until)
     for index, (at, minute) in enumerate(_sum_minutes(records), 1):
+        if not minute.count(Subject.SLOW) + minute.count(Subject.RESULTS, [OVERLOADED]):
+            minute.tables[Subject.TRACES].clear()  # they are from the nodes' own checks and the page store
         finder.add_minute(at, minute)
         total.merge(minute.tables)
         steps[at - at % PLOT_STEP_SECONDS].merge({subject: minute.tables[subject] for subject in _PLOTTED_SUBJECTS})

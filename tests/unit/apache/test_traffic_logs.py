@@ -116,7 +116,8 @@ def test_only_administrators_see_a_notice_and_each_new_topic_is_mailed_once(site
         )
 
     def mail(result="true"):
-        hook = f"add_filter('pre_wp_mail', function ($_, $mail) {{ echo $mail['to'], $mail['message']; return {result}; }}, 10, 2);"
+        send = f"function ($_, $mail) {{ echo $mail['to'], $mail['message']; return {result}; }}"
+        hook = f"add_filter('pre_wp_mail', {send}, 10, 2);"
         return site.run_php(f"{hook} Webha\\Notices\\mail_administrator();")
 
     def show(user):

@@ -106,7 +106,7 @@ def test_file_is_attributed_to_its_plugin_module_or_theme(path, component):
 
 
 def test_any_text_becomes_short_and_printable():
-    generator = random.Random(1)
+    generator = random.Random(1)  # noqa: S311 (repeatable on purpose)
     pieces = [*"/?&=%'\"\\#@ \t\n\x1b\u202eaZ9", "%0a", "/*", "://", "bot"]
     for _ in range(2000):
         text = "".join(generator.choices(pieces, k=generator.randrange(60)))

@@ -296,3 +296,28 @@ def test_node_that_returns_but_has_missed_a_command_gets_an_alert_and_is_not_wel
     cluster.faults.clear()
     cluster.run(100)
     assert cluster.list_alerts()[2:] == [((), (f"node-behind {B}", B))]
+
+
+@pytest.mark.parametrize("code", ["front-page", "site-incomplete"])
+def test_alert_about_a_site_stays_open_while_the_new_active_node_finds_the_problem_again(code):
+    cluster = SimulatedCluster().run(60)
+    cluster.faults[A, code] = cluster.now
+    cluster.run(700)
+    cluster.down[A] = cluster.now
+    cluster.run(200)
+    cluster.faults[B, code] = cluster.now
+    cluster.run(900)
+    assert cluster.list_alerts() == [((code,), ()), ((A,), ())]
+    cluster.faults.clear()
+    assert cluster.run(200).list_alerts()[2:] == [((), (code,))]
+
+
+def test_alert_about_the_whole_cluster_stays_open_while_the_only_node_that_found_it_is_down():
+    cluster = SimulatedCluster().run(60)
+    cluster.faults[C, "backup-target"] = cluster.now
+    cluster.run(700)
+    cluster.down[C] = cluster.now
+    assert cluster.run(900).list_alerts() == [(("backup-target",), ()), ((C,), ())]
+    cluster.down.clear()
+    cluster.faults.clear()
+    assert cluster.run(200).list_alerts()[2:] == [((), ("backup-target", C))]

@@ -1,6 +1,7 @@
 """The page as a browser and a screen reader get it."""
 
 import re
+from dataclasses import replace
 from html.parser import HTMLParser
 from pathlib import Path
 
@@ -147,3 +148,21 @@ def test_status_page_shows_a_component_as_ok_only_if_its_state_is_known_and_has_
     changes: dict[str, object], cells: tuple[str, ...]
 ) -> None:
     assert tuple(build_page(**changes).get_layer_state("galera", node) for node in NODES) == cells
+
+
+def test_last_day_is_plotted_with_its_updates_and_failovers_and_a_cause_stays_text():
+    totals = {"requests": 1200, "errors": 3, "p95_ms": 250, "hit_rate": 0.9}
+    report = {
+        "site": "main",
+        **totals,
+        "timeline": [{"at": NOW - 900 * step, **totals} for step in (1, 2, 200)],
+        "updates": [NOW - 600],
+        "causes": [{"since": NOW - 900, "until": NOW, "cause": HOSTILE_TEXT}],
+    }
+    failovers = tuple(Failover(NOW - age, "nodoha2", "nodoha") for age in (300, 200_000))
+    page = PageReader(replace(HEALTHY_PAGE, traffic=(report,), failovers=failovers))
+    tags = [tag for tag, _ in page.elements]
+    assert (tags.count("svg"), tags.count("rect"), tags.count("script")) == (8, 16, 0)
+    assert [attributes["class"] for tag, attributes in page.elements if tag == "path"] == ["update", "failover"] * 8
+    assert HOSTILE_TEXT in page.texts["en"]
+    assert "Requests: 1,200" in " ".join(page.texts["en"].split())

@@ -12,8 +12,8 @@ from types import SimpleNamespace
 import pytest
 
 from tests.unit.stubs import fake_program
-from webha_node.monitor import capacity
-from webha_node.monitor.watch import checks
+from webha_node.monitor import capacity, inspector
+from webha_node.monitor.watch import checks, front_pages
 from webha_node.system import readiness
 from webha_node.system.readiness import ReadinessReport
 
@@ -158,7 +158,10 @@ def test_mac_addresses_answering_for_the_vip_are_parsed_from_arping(tmp_path, mo
 @pytest.mark.parametrize(("is_still_active", "failing"), [(True, ["shop"]), (False, [])])
 def test_site_is_not_reported_if_the_vip_left_during_its_failed_request(monkeypatch, is_still_active, failing):
     answers = iter((True, is_still_active))
-    monkeypatch.setattr(checks, "is_vip_local", lambda _address: next(answers))
-    monkeypatch.setattr(checks, "list_further_sites", lambda: [SimpleNamespace(name="shop")])
-    monkeypatch.setattr(checks, "_describe_failure", lambda _site: "its front page answers 500")
-    assert [problem.about for problem in checks.find_failing_sites("10.0.0.250")] == failing
+    site = inspector.InspectedSite("/volume/.webha-further/shop", "10.0.0.250", "shop", "shop", app="php")
+    monkeypatch.setattr(front_pages, "is_vip_local", lambda _address: next(answers))
+    monkeypatch.setattr(inspector.vip, "is_vip_local", lambda _address: next(answers))
+    monkeypatch.setattr(inspector, "run", lambda *_: SimpleNamespace(returncode=1))  # no command is working on a site
+    monkeypatch.setattr(inspector, "read_plan", lambda: SimpleNamespace(sites=[site]))
+    monkeypatch.setattr(front_pages, "_describe_failure", lambda _site: "its front page answers 500")
+    assert [problem.about for problem in front_pages.FrontPageWatcher().find_problems("10.0.0.250")] == failing

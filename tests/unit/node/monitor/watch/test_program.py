@@ -29,6 +29,7 @@ def monitor(tmp_path, monkeypatch):
     monkeypatch.setattr(state, "STATE_PATH", tmp_path / "state.json")
     monkeypatch.setattr(failovers, "HISTORY_PATH", tmp_path / "failovers")
     monkeypatch.setattr(live, "STATUS_PAGE_PATH", tmp_path / "status.html")
+    monkeypatch.setattr(program.notices, "NOTICES_DIR", tmp_path / "notices")
     monkeypatch.setattr(maintenance, "CIB_PATH", tmp_path / "cib.xml")
     monkeypatch.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")
     fake_program(tmp_path, "attrd_updater", f"cat {tmp_path}/said 2>/dev/null")
