@@ -1,137 +1,116 @@
-"""Simulated visitors of a real Drupal: readers, and an editor who saves articles.
+"""Measure what the record of the traffic costs: the time and memory of a report, and the throughput lost to logging."""
 
-It runs in the visitor's namespace until its standard input ends, and then prints the results as JSON.
+import argparse
+import json
+import re
+import shlex
+import sys
+import time
+from pathlib import Path
+from statistics import median
+
+from tests.faults.comparison import run_benchmark
+from tests.faults.load import install_tools, measure_rate, send_load
+from tests.faults.report import describe_machine, print_result
+from tests.lab.nodes import find_active_node, on
+from webha.ground.manifest import NODE_ARCHIVE
+
+FOLDER, TWINS, PORTS = "/run/webha-traffic-bench", "/etc/apache2/sites-enabled/zz-bench.conf", (8081, 8082)
+_PRELUDE = f"""
+import json, pathlib, random, resource, sys, time
+sys.path.insert(0, "{NODE_ARCHIVE}")
+from webha_node.protocol import ReadTraffic
+from webha_node.traffic import access_log, report, store, tally
+store.SPOOL_DIR, now = pathlib.Path("{FOLDER}/spool"), time.time()
+"""
+_MEMORY = "resource.getrusage(resource.RUSAGE_SELF).ru_maxrss >> 10"
+# One request in ten runs PHP, each with a URL and a client of its own.
+_RECORD = f"""
+requests, seconds = map(int, sys.argv[1:])
+LINE = ('10.%d.%d.1 - - [08/Jan/2027:17:40:00 +0000] "GET /s%d/page-%d/?q=1 HTTP/2.0" 200 9000 "https://example.org/" '
+    '"Mozilla/5.0 (X11; Linux x86_64; rv:140.0) Gecko/20100101 Firefox/140.0" body=8000 end=%d ms=%d status=200 '
+    'state="-" cache="%s" reason="-" php="%s"\\n')
+def write_line(at):
+    is_hit = random.random() < 0.9
+    kind = (random.randrange(5), "HIT", "-") if is_hit else (random.randrange(50, 1100), "MISS", "cacheable")
+    return (LINE % (*(random.randrange(n) for n in (250, 250, 40, 99999)), at, *kind)).encode()
+spent, slots = 0, seconds // tally.SLOT_SECONDS
+for slot in range(slots):
+    at, totals = int(now - seconds) + slot * tally.SLOT_SECONDS, tally.Tally()
+    lines = [write_line(at + random.randrange(tally.SLOT_SECONDS)) for _ in range(-(-requests // slots))]
+    started_at = time.process_time()
+    access_log.count_requests(lines, lambda _: totals)
+    store.add_record("main", at, "node", totals)
+    store.move_records_to_volume("{FOLDER}")
+    spent += time.process_time() - started_at
+print(json.dumps({{"recording_s": round(spent, 1), "recording_mb": {_MEMORY}}}))
+"""
+_REPORT = f"""
+requests = report.build_reports("{FOLDER}", ReadTraffic(0, now, "main"))[0]["requests"]
+print(json.dumps({{"requests": requests, "report_mb": {_MEMORY}}}))
 """
 
-import http.client
-import json
-import random
-import re
-import sys
-import threading
-import time
-from urllib.parse import urlencode
 
-from tests.lab.nodes import VIP
+def measure_report(node: str, requests: int, hours: int) -> dict[str, float]:
+    """Record made-up requests in a folder of their own, and time the node's report of them."""
 
-TIMEOUT = 60.0  # seconds for an answer
-CLOSED, BAD = 503, 500
-ARTICLE_COUNT = 200  # articles
+    def run_python(code: str) -> dict[str, float]:
+        return json.loads(
+            on(node, shlex.join(("python3", "-c", _PRELUDE + code, str(requests), str(3600 * hours))), timeout=900)
+        )
+
+    on(node, f"mkdir -p {FOLDER}/spool {FOLDER}/.webha-state")
+    try:
+        result, started_at = run_python(_RECORD), time.monotonic()
+        result |= run_python(_REPORT) | {"report_s": round(time.monotonic() - started_at, 2)}
+        return result | {"hours": hours, "stored_mb": int(on(node, f"du -sm {FOLDER}").split()[0])}
+    finally:
+        on(node, f"rm -r {FOLDER}")
 
 
-class Traffic:
-    """The times of successful responses, the failed requests, and the titles of acknowledged articles."""
+def build_twins(configuration: str) -> str:
+    """Return two copies of the first site's virtual host. The second logs only Apache's combined format."""
+    host = re.search(r"(?s)<VirtualHost \*:80>.*?</VirtualHost>\n", configuration)[0]
+    plain = re.sub(r"(CustomLog \S+) .*", r"\1 combined", re.sub(r".*WEBHA_ROUTE .*\n", "", host))
+    return "".join(
+        f"Listen {port}\n" + text.replace("*:80>", f"*:{port}>").replace("-80(", f"-{port}(")
+        for port, text in zip(PORTS, (host, plain), strict=True)
+    )
 
-    def __init__(self) -> None:
-        """Start without any requests."""
-        self.ended = threading.Event()
-        self.good: list[float] = []
-        self.closed: list[float] = []
-        self.failed: dict[str, int] = {}
-        self.asked = 0
-        self.written: list[str] = []
-        self.since = int(time.time())  # makes this run's titles unique
-        self.waited = 0.0  # seconds, the longest that a writer waited for an acknowledged write
 
-    def read(self) -> None:
-        """Read the front page and articles, one after the other."""
-        while not self.ended.is_set():
-            path = "/" if random.random() < 0.5 else f"/node/{random.randint(1, ARTICLE_COUNT)}"  # noqa: S311 (as visitors do)
-            self._record_status(self._request("GET", path)[0])
-            time.sleep(0.1)
-
-    def write(self) -> None:
-        """Save one article a second, and log in again if the session is lost."""
-        cookie, number = "", 0
-        while not self.ended.is_set():
-            begin = time.monotonic()
-            cookie = cookie or self._log_in()
-            status, _, form = self._request("GET", "/node/add/article", cookie=cookie)
-            tokens = dict(re.findall(r'name="(form_build_id|form_token)" value="([^"]+)"', form))
-            if status == http.client.OK and len(tokens) == 2:
-                number += 1
-                fields = {
-                    "title[0][value]": f"write-{self.since}-{number}",
-                    "form_id": "node_article_form",
-                    "op": "Save",
-                    "status[value]": "1",
-                    **tokens,
-                }
-                status, headers, _ = self._request("POST", "/node/add/article", fields, cookie)
-                if status in (302, 303) and "/node/" in headers.get("location", ""):
-                    self.written.append(f"write-{self.since}-{number}")
-                    self.waited = max(self.waited, time.monotonic() - begin)
-            elif status != CLOSED:
-                cookie = ""
-            time.sleep(1)
-
-    def _log_in(self) -> str:
-        status, _, form = self._request("GET", "/user/login")
-        match = re.search(r'name="form_build_id" value="([^"]+)"', form)
-        if status != http.client.OK or match is None:
-            return ""
-        fields = {
-            "name": "writer",
-            "pass": "writer",
-            "form_build_id": match[1],
-            "form_id": "user_login_form",
-            "op": "Log in",
-        }
-        _, headers, _ = self._request("POST", "/user/login", fields)
-        return headers.get("set-cookie", "").partition(";")[0]
-
-    def _record_status(self, status: int) -> None:
-        self.asked += 1
-        if status == CLOSED:
-            self.closed.append(time.monotonic())
-        elif status == 0 or status >= BAD:
-            self.failed[str(status)] = self.failed.get(str(status), 0) + 1
-        else:
-            self.good.append(time.monotonic())
-
-    def _request(
-        self, method: str, path: str, fields: dict[str, str] | None = None, cookie: str = ""
-    ) -> tuple[int, dict[str, str], str]:
-        headers = {"Cookie": cookie} if cookie else {}
-        if fields:
-            headers["Content-Type"] = "application/x-www-form-urlencoded"
-        connection = http.client.HTTPConnection(VIP, timeout=TIMEOUT)
-        try:
-            connection.request(method, path, urlencode(fields) if fields else None, headers)
-            response = connection.getresponse()
-            text = response.read().decode("utf-8", "replace")
-            return response.status, {key.lower(): value for key, value in response.getheaders()}, text
-        except OSError, http.client.HTTPException:
-            return 0, {}, ""
-        finally:
-            connection.close()
-
-    def summary(self) -> dict[str, object]:
-        """Return the results. Times are in seconds."""
-        gaps = [after - before for before, after in zip(self.good, self.good[1:], strict=False)]
-        return {
-            "asked": self.asked,
-            "failed": self.failed,
-            "gap_s": round(max(gaps, default=0.0), 2),
-            "closed_s": round(self.closed[-1] - self.closed[0], 2) if self.closed else 0.0,
-            "written": self.written,
-            "writes": len(self.written),
-            "write_waited_s": round(self.waited, 2),
-        }
+def compare_throughput(node: str, times: int) -> dict[str, object]:
+    install_tools(node)
+    twins = build_twins(on(node, "cat /etc/apache2/sites-enabled/webha.conf") + "\n")
+    on(node, f"printf %s {shlex.quote(twins)} > {TWINS}; systemctl reload apache2")
+    result: dict[str, object] = {}
+    try:
+        for name, cookie in (("cached", ""), ("uncached", "_ga=1; uncached=1")):
+            for port in PORTS * 3:
+                send_load(node, 2, 1, port=port, cookie=cookie)
+            turns = [
+                {port: measure_rate(node, 2, port, cookie) for port in PORTS[:: (-1) ** turn]} for turn in range(times)
+            ]
+            ours, plain = ([turn[port] for turn in turns] for port in PORTS)
+            result[name] = {"per_s": median(ours), "ratio": round(sum(ours) / sum(plain), 3)}
+    finally:
+        on(node, f"rm {TWINS}; systemctl reload apache2")
+    return result
 
 
 def main() -> None:
-    """Read and write until standard input ends."""
-    traffic = Traffic()
-    threads = [threading.Thread(target=work) for work in (traffic.read, traffic.read, traffic.write)]
-    for thread in threads:
-        thread.start()
-    sys.stdin.read()
-    traffic.ended.set()
-    for thread in threads:
-        thread.join()
-    print(json.dumps(traffic.summary()))
+    parser = argparse.ArgumentParser(prog="script/bench traffic", description=__doc__)
+    parser.add_argument("trial", choices=("report", "logging"))
+    parser.add_argument("--requests", type=int, default=1_000_000)
+    parser.add_argument("--hours", type=int, default=24)
+    parser.add_argument("--times", type=int, default=20)
+    parser.add_argument("--json", type=Path, metavar="FILE")
+    arguments, node = parser.parse_args(), find_active_node()
+    if arguments.trial == "report":
+        result = measure_report(node, arguments.requests, arguments.hours)
+    else:
+        result = compare_throughput(node, arguments.times)
+    print_result({"machine": describe_machine(), **result}, arguments.json)
 
 
 if __name__ == "__main__":
-    main()
+    sys.exit(run_benchmark(main))

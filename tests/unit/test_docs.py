@@ -173,7 +173,9 @@ def test_docs_list_every_known_way_in_which_the_cluster_behaves_differently_from
         ("a brick has failed", "brick-away"),
         ("overload", "overload"),
         ("failed unit", "unit-failed"),
-        ("further site", "site-failing"),
+        ("front page", "site-failing"),
+        ("front page", "front-page"),
+        ("cron has failed", "cron-failing"),
         ("not healing", "gluster-heal"),
     ],
 )

@@ -24,6 +24,7 @@ WITHOUT_A_UNIT = {
     "console",
     "copy",
     "logs",
+    "traffic",
     "release",
     "site",
     "alert",

@@ -106,7 +106,7 @@ def render_notices_files(data: Settings) -> list[File]:
     text = render.render(
         "site/notices.php.j2", family=app.family, notices_path=str(notices.get_notices_path(data.site_name))
     )
-    files = [File(services, render.render("drupal/notices.services.yml.j2"))] if app is DRUPAL else []
+    files = [File(services, render.render("drupal/notices.yml.j2"))] if app is DRUPAL else []
     return [*files, File(script, text)] if app.program else []
 
 

@@ -25,7 +25,7 @@ KEEPER_UNIT = "webha-galera-keeper.service"
 MARIADB_DROP_IN = get_drop_in_path("mariadb.service")
 GALERA_OVERRIDE_PATH = "/etc/mysql/mariadb.conf.d/99-webha-recovered.cnf"  # from tasks/recover.py
 TMPFILES, TMPFILES_DIRS = "/etc/tmpfiles.d/webha-galera.conf", {str(QUERY_LOG.parent): "2750 mysql adm"}
-SLOW_LOG_VARIABLES = {"slow_query_log_file": f"'{QUERY_LOG}'", "long_query_time": "0.25", "slow_query_log": "ON"}
+SLOW_LOG_VARIABLES = {"slow_query_log_file": f'"{QUERY_LOG}"', "long_query_time": "0.25", "slow_query_log": "ON"}
 TRANSFER_ACCOUNT: dict[str, Any] = {"account_name": "mysql", "grants": "RELOAD, PROCESS, LOCK TABLES, BINLOG MONITOR"}
 
 # Shell code for a reset, where $packages lists the packages to purge. It records that MariaDB was managed, so that its

@@ -11,7 +11,6 @@ from enum import StrEnum
 from typing import NamedTuple
 
 from webha_node.traffic import cpu_use, php_logs
-from webha_node.traffic.recorder import BUSY_SHARE
 from webha_node.traffic.redaction import BROWSER
 from webha_node.traffic.tally import OVERLOADED, PAGE_RESULTS, SEPARATOR, Entry, Subject, Tally
 
@@ -114,7 +113,7 @@ def _blame_waiting(tally: Tally, slow: Entry) -> Blame | None:
 
 def _is_busy(tally: Tally) -> bool:
     busy, capacity = (tally.get_entry(Subject.CPU, name).seconds for name in (cpu_use.BUSY, cpu_use.CAPACITY))
-    return busy > BUSY_SHARE * capacity
+    return busy > cpu_use.BUSY_SHARE * capacity
 
 
 def _blame_other_load(tally: Tally, site: str, slow: Entry) -> Blame | None:

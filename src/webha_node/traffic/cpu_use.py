@@ -8,6 +8,7 @@ from pathlib import Path
 
 CGROUP_DIR, STAT_PATH = Path("/sys/fs/cgroup"), Path("/proc/stat")
 CAPACITY, BUSY, STOLEN, LOGINS = "capacity", "busy", "stolen", "a command in an SSH session"
+BUSY_SHARE = 0.8  # of the capacity
 _GROUP_PATTERNS = ("system.slice/*", "user.slice", "webha_sites.slice/*")
 
 

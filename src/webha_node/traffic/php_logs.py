@@ -31,12 +31,12 @@ _PLATFORM = "plugin woocommerce"  # other plugins call it, as they call the core
 _FRAME_PATTERN = re.compile(r"\[0x[0-9a-f]+\] (\S+?)\(\) (.+):\d+")
 # The first two are from templates/apache/request-notes.part. Drupal logs its exceptions itself.
 _NOTE_PATTERN = re.compile(r"webha: (\S+) from (\S+) \((.*?)\) ended with status (\d+) after a fatal error: (.*)")
-_HOST_PATTERN = re.compile(r"webha: waited (\d+\.\d+) s for ([\w.:\[\]-]+)")
+_HOST_PATTERN = re.compile(r"webha: waited (\d{1,6}\.\d+) s for ([\w.:\[\]-]+)")
 _DRUPAL_PATTERN = re.compile(
     r'Uncaught PHP Exception (\S+): "(.*)" at (.+) line (\d+)'
     r"|([\w\\]*(?:Error|Exception)): (.*?) in (/\S+) on line (\d+)"
 )
-_JOB_PATTERN = re.compile(r"webha: the job (.+) took (\d+\.\d+) s")  # from the cron scripts
+_JOB_PATTERN = re.compile(r"webha: the job (.+) took (\d{1,6}\.\d+) s")  # from the cron scripts
 
 
 def name_component(path: str) -> str:

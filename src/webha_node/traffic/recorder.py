@@ -19,7 +19,7 @@ from webha_node.traffic.tally import SLOT_SECONDS, Subject, Tally
 
 APACHE_LOG_DIR, QUERY_LOG = Path("/var/log/apache2"), Path("/var/log/mysql/webha-slow.log")
 PHP_SLOW_LOG = "php-slow.log"  # beside Apache's logs, with which it is rotated
-SLOW_WRITE_SECONDS, BUSY_SHARE = 0.05, 0.8
+SLOW_WRITE_SECONDS = 0.05
 _PARSERS = {
     "access.log": access_log.count_requests,
     "error.log": php_logs.count_errors,
@@ -40,6 +40,7 @@ class Recorder:
         self._releases: dict[str, Path] = {}
 
     def _find_tally(self, site: str, at: float) -> Tally:
+        at = min(at, time.time())  # a site can forge a time, and records of the future would never be deleted
         return self._tallies[site, int(at // SLOT_SECONDS * SLOT_SECONDS)]
 
     def record(self, sites: Sequence[Site]) -> None:
@@ -90,7 +91,7 @@ class Recorder:
         write_seconds = fmean(self._disk.probe_once() for _ in range(_DISK_PROBES))
         for site in sites:
             tally = self._find_tally(site.name, self._recorded_at - SLOT_SECONDS / 2)
-            is_busy = used.get(cpu_use.BUSY, 0) > BUSY_SHARE * capacity and tally.count(Subject.URLS)
+            is_busy = used.get(cpu_use.BUSY, 0) > cpu_use.BUSY_SHARE * capacity and tally.count(Subject.URLS)
             if is_busy or used.get(cpu_use.name_cron_consumer(site.name), 0) > _CRON_SHARE * SLOT_SECONDS:
                 for consumer, seconds in used.items():
                     tally.add(Subject.CPU, consumer, seconds)

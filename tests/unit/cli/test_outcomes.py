@@ -74,6 +74,8 @@ def test_with_one_node_down_the_commands_that_need_a_majority_go_on_and_the_othe
             "the release 2.0.0-aaaaaaaa runs",
             "same names",
             "is live",
+            "The site is closed",
+            "The site is open",
             *(["only once it has caught up"] if cell.command.name == "back" else []),
             *([DRUSH_OUTPUT.splitlines()[-1]] if cell.command.name == "drush" else []),
         )

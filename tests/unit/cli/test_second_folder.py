@@ -37,6 +37,8 @@ EMERGENCY_COMMANDS = (
     "recover",
     "restore",
     "live",
+    "close",
+    "open",
 )
 REFUSALS = {
     "stale settings": (["deploy"], "alert_url,backup_target"),

@@ -91,6 +91,7 @@ def _parse_tmpfiles(text: str) -> list[str]:
 def extract_structure(template: str, text: str) -> list[str]:
     """Return the structure of ``text``, which was rendered from ``template``. Raise if its syntax is invalid."""
     parsers = {
+        ".yml.j2": str.splitlines,  # it has no values
         ".cnf.j2": _parse_my_cnf,
         ".ini.j2": _parse_php_ini,
         "corosync.conf.j2": _parse_corosync,
