@@ -31,7 +31,7 @@ PROGRAMS = {
     "release": "webha_node.site.fetch",
     "site": "webha_node.site.program",
     "ssh-ports": "webha_node.system.ssh_ports",
-    "traffic": "webha_node.traffic.report",
+    "traffic": "webha_node.monitor.traffic.report",
     "watch": "webha_node.monitor.watch.program",
     "upgrade-hook": "webha_node.upkeep.apt_hook",
     "upgrades": "webha_node.upkeep.unattended",

@@ -20,7 +20,7 @@ _PRELUDE = f"""
 import json, pathlib, random, resource, sys, time
 sys.path.insert(0, "{NODE_ARCHIVE}")
 from webha_node.protocol import ReadTraffic
-from webha_node.traffic import access_log, report, store, tally
+from webha_node.monitor.traffic import access_log, report, store, tally
 store.SPOOL_DIR, now = pathlib.Path("{FOLDER}/spool"), time.time()
 """
 _MEMORY = "resource.getrusage(resource.RUSAGE_SELF).ru_maxrss >> 10"

@@ -4,9 +4,9 @@ from webha.ground.manifest import Component
 from webha_node.monitor import inspection, notices, site_limits, state
 from webha_node.monitor.alerts import channels, outbox
 from webha_node.monitor.page import live
+from webha_node.monitor.traffic import store
 from webha_node.monitor.watch import failovers
 from webha_node.system import readiness
-from webha_node.traffic import store
 
 WATCH_UNIT = "webha-watch.service"
 

@@ -16,12 +16,12 @@ from webha.settings.schema import Settings
 from webha.site.manifest import get_notices_files
 from webha_node.failover import stall_probe
 from webha_node.monitor import notices
+from webha_node.monitor.traffic.recorder import APACHE_LOG_DIR, PHP_SLOW_LOG
+from webha_node.monitor.traffic.tally import SLOW_SECONDS
 from webha_node.monitor.watch.checks import get_overload_marker
 from webha_node.site import state_folders
 from webha_node.site.apps import DRUPAL
 from webha_node.site.webroot import get_document_root
-from webha_node.traffic.recorder import APACHE_LOG_DIR, PHP_SLOW_LOG
-from webha_node.traffic.tally import SLOW_SECONDS
 from webha_node.web.account import Account
 from webha_node.web.apache import CACHE_BYPASS_COOKIE
 from webha_node.web.fpm import HEALTH_SOCKET

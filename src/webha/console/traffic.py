@@ -10,9 +10,9 @@ from webha.console import ssh
 from webha.console.cluster import Cluster
 from webha.ground.manifest import build_program_command
 from webha.ground.text import escape_text
+from webha_node.monitor.traffic.store import KEPT_DAYS
 from webha_node.protocol import ReadTraffic
 from webha_node.system.hints import TaskHint, build_style_assignment
-from webha_node.traffic.store import KEPT_DAYS
 
 type Report = Mapping[str, Any]
 _ROWS, _OTHER_CAUSES, _WIDTH = 3, 3, 118
@@ -22,7 +22,7 @@ _SECTIONS: dict[str, tuple[str, Callable[[Report], str]]] = {
     "clients": ("Clients by PHP time", "{address}".format_map),
     "agents": ("User agents", "{agent}".format_map),
     "uncached": ("Not cached because", "{reason}".format_map),
-    "waits": ("Slow requests were in", "{component} ({file}), which {activity}".format_map),
+    "waits": ("Slow requests were in", "{component}, which {activity} ({file})".format_map),
     "hosts": ("Outside hosts", "{host}".format_map),
     "queries": ("Slow queries", "{query}".format_map),
     "cron_jobs": ("Slow cron jobs", "{job}".format_map),
@@ -76,12 +76,16 @@ def _list_causes(report: Report, request: ReadTraffic, prefix: str) -> Iterator[
         yield prefix + ("No problem found." if report["requests"] else "No requests were recorded.") + limit
         return
     first, *others = report["causes"]
-    yield f"{prefix}Likely cause ({_format_period(first)}): {first['cause']}. {first['step']}"
+    ending = ", now over" if first["has_ended"] else ""
+    yield f"{prefix}Likely cause ({_format_period(first)}{ending}): {first['cause']}. {first['step']}"
     if first["follows_update"]:
         command = TaskHint("rollback", site=report["site"] if prefix else "")
         yield f"It began after an update. To undo that, run: {command}"
     for cause in others[:_OTHER_CAUSES]:
         yield _shorten(f"Also ({_format_period(cause)}): {cause['cause']}")
+    if first["until"] - first["since"] < (request.until - request.since) / 2:
+        period = f'--since "{_format_time(first["since"])}" --until "{_format_time(first["until"] + 59)}"'
+        yield f"For the figures of only that time, add: {period}"
 
 
 def _list_totals(report: Report) -> Iterator[str]:
@@ -92,8 +96,8 @@ def _list_totals(report: Report) -> Iterator[str]:
             f"{report['pages']:,} pages: {report['hit_rate']:.0%} from the cache, median {report['median_ms']:,} ms, "
             f"95% within {report['p95_ms']:,} ms, {report['slow']:,} over 1 s"
         )
-    closed = f", and {results['closed']:,} requests while the site was closed" if results["closed"] else ""
-    yield f"{report['errors']:,} errors, of which {results['overloaded']:,} from an overload{closed}"
+    closed = f"; answered as closed: {results['closed']:,}" if results["closed"] else ""
+    yield f"Errors: {report['errors']:,}; of these, turned away by an overload: {results['overloaded']:,}{closed}"
 
 
 def _list_details(report: Report) -> Iterator[str]:

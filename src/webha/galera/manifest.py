@@ -18,7 +18,7 @@ from webha.galera.facts import (
 from webha.ground.manifest import RUNTIME_DIR, Component, get_drop_in_path
 from webha.ground.ports import Port
 from webha.settings.schema import Settings
-from webha_node.traffic.recorder import QUERY_LOG
+from webha_node.monitor.traffic.query_log import QUERY_LOG
 from webha_node.upkeep.debian import MARIADB_DROP_IN as UPGRADE_DROP_IN
 
 KEEPER_UNIT = "webha-galera-keeper.service"

@@ -11,8 +11,8 @@ from pyinfra.context import inventory
 from webha.ground.manifest import build_program_command
 from webha.run.remote import run_or_none
 from webha.status.state import NodeStatus
+from webha_node.monitor.traffic.store import DAY_SECONDS
 from webha_node.protocol import ReadTraffic
-from webha_node.traffic.store import DAY_SECONDS
 
 
 def read_last_day(statuses: Mapping[str, NodeStatus | None], now: float) -> tuple[Mapping[str, Any], ...]:

@@ -5,12 +5,12 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 
 from webha_node.monitor.state import Problem, create_problem
+from webha_node.monitor.traffic import store
+from webha_node.monitor.traffic.tally import PAGE_RESULTS, SLOT_SECONDS, Subject, Tally
 from webha_node.site import mode
 from webha_node.site.state_folders import CRON_FAILURES_FILE
 from webha_node.system import files, sites
 from webha_node.system.hints import format_console_command, format_logs_command
-from webha_node.traffic import store
-from webha_node.traffic.tally import PAGE_RESULTS, SLOT_SECONDS, Subject, Tally
 
 CODES = ("site-errors", "cron-failing")
 CRON_UNIT_PATH = Path("/etc/systemd/system/webha-cron.service")

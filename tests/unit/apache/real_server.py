@@ -33,13 +33,13 @@ from webha_node.failover import stall_probe
 from webha_node.gluster.verification import COMPLETE_MARKER_PATH
 from webha_node.monitor import notices
 from webha_node.monitor.page import live
+from webha_node.monitor.traffic.recorder import APACHE_LOG_DIR
 from webha_node.site import page_store
 from webha_node.site.closure import get_local_marker, get_unavailable_page
 from webha_node.site.compressed_roots import READY_FILE
 from webha_node.site.webroot import get_document_root
 from webha_node.system.sites import add_label
 from webha_node.system.vip import HANDOVER_MARKER_PATH
-from webha_node.traffic.recorder import APACHE_LOG_DIR
 from webha_node.web.account import Account
 from webha_node.web.apache import APACHE_PID_FILE
 from webha_node.web.fpm import (

@@ -9,12 +9,12 @@ import pytest
 
 from webha.galera.manifest import SLOW_LOG_VARIABLES
 from webha_node.monitor import notices
+from webha_node.monitor.traffic import php_logs, query_log
+from webha_node.monitor.traffic.query_log import QUERY_LOG
 from webha_node.system import sql
-from webha_node.traffic import php_logs, query_log
-from webha_node.traffic.recorder import QUERY_LOG
 
 from ..node.mariadb import PRESENT, server
-from ..node.traffic.records import recording
+from ..node.monitor.traffic.records import recording
 from ..patch.wordpress import CODE
 from .real_server import needs_apache
 from .real_wordpress import run_wordpress, wait_for

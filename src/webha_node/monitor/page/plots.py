@@ -5,8 +5,8 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from html import escape
 from typing import Any
 
-from webha_node.traffic.report import PLOT_STEP_SECONDS
-from webha_node.traffic.store import DAY_SECONDS
+from webha_node.monitor.traffic.report import PLOT_STEP_SECONDS
+from webha_node.monitor.traffic.store import DAY_SECONDS
 
 _HEIGHT, _STEPS = 40, DAY_SECONDS // PLOT_STEP_SECONDS
 # The keys of the report's timeline, with the format of their values.

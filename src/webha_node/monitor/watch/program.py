@@ -25,6 +25,10 @@ from webha_node.monitor.page import live
 from webha_node.monitor.page.markup import render_status_page
 from webha_node.monitor.problems import MonitorSnapshot, find_problems, find_unverifiable_codes, is_donor_message
 from webha_node.monitor.state import Measurements, Problem
+from webha_node.monitor.traffic.recorder import Recorder
+from webha_node.monitor.traffic.report import build_reports
+from webha_node.monitor.traffic.store import DAY_SECONDS, move_records_to_volume
+from webha_node.monitor.traffic.tally import SLOT_SECONDS
 from webha_node.monitor.watch import checks, front_pages
 from webha_node.monitor.watch.checks import PeriodicCheck
 from webha_node.monitor.watch.failovers import FailoverHistory
@@ -35,10 +39,6 @@ from webha_node.system.corosync_log import DepartureTracker
 from webha_node.system.readiness import ReadinessReport
 from webha_node.system.threads import start_isolated_thread
 from webha_node.system.votequorum import Votequorum
-from webha_node.traffic.recorder import Recorder
-from webha_node.traffic.report import build_reports
-from webha_node.traffic.store import DAY_SECONDS, move_records_to_volume
-from webha_node.traffic.tally import SLOT_SECONDS
 from webha_node.upkeep import postponed_upgrades
 
 ROUND_INTERVAL_SECONDS = 5.0  # Time between two writes of the state file.

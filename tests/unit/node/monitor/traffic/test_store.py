@@ -2,8 +2,8 @@
 
 import time
 
-from webha_node.traffic import store
-from webha_node.traffic.follower import LogFollower
+from webha_node.monitor.traffic import store
+from webha_node.monitor.traffic.follower import LogFollower
 
 from .records import START, format_hit, format_request
 

@@ -4,9 +4,9 @@ import pytest
 
 from webha.console.traffic import format_reports
 from webha_node.monitor.site_health import are_pages_failing
+from webha_node.monitor.traffic import cpu_use, php_logs
+from webha_node.monitor.traffic.tally import Subject
 from webha_node.protocol import ReadTraffic
-from webha_node.traffic import cpu_use, php_logs
-from webha_node.traffic.tally import Subject
 
 from .records import START, format_hit, format_request
 
@@ -100,6 +100,14 @@ def test_slow_pages_on_a_busy_node_are_explained_by_who_used_the_cpus(recording,
     assert words in get_headline(recording)
 
 
+def test_plugin_that_overloads_the_cpus_is_named_although_most_samples_fall_elsewhere(recording):
+    add_slow_pages(recording, traces=build_trace("plugin stock", php_logs.CODE))
+    add_cpu_use(recording, cpu_use.name_site_consumer("main"))
+    for second in range(180):
+        recording.find_tally(START + second).add(Subject.TRACES, f"plugin woocommerce\tcomputes\t{second % 6}.php")
+    assert "the plugin stock is slow" in get_headline(recording)
+
+
 @pytest.mark.parametrize(
     ("fields", "line"),
     [
@@ -117,11 +125,25 @@ def test_crawler_or_cookie_is_named_with_the_line_that_helps(recording, fields, 
     assert get_headline(recording).endswith(line)
 
 
+@pytest.mark.parametrize(
+    ("url", "fields", "words"),
+    [
+        ("/wp-admin/admin-ajax.php", {"php": "method POST"}, "requests for /wp-admin/admin-ajax.php take 100%"),
+        ("/node/1", {"reason": "its data change with each request"}, "out of the page cache: its data change"),
+    ],
+)
+def test_many_quick_requests_that_miss_the_cache_are_named_before_the_site_is_slow(recording, url, fields, words):
+    recording.add_requests(
+        format_request(START + n / 7, url, address=f"192.0.2.{n % 20}", **fields) for n in range(840)
+    )
+    assert words in get_headline(recording)
+
+
 def test_cause_that_goes_on_comes_before_a_worse_one_that_has_ended(recording):
     add_slow_pages(recording, seconds=900, traces=build_trace("plugin first", php_logs.SLEEP))
     add_slow_pages(recording, START + 1200, 60, traces=build_trace("plugin second", php_logs.SLEEP))
     assert "plugin second" in get_headline(recording, until=START + 1260)
-    assert "plugin first" in get_headline(recording, until=START + 3600)
+    assert "now over): the plugin first" in get_headline(recording, until=START + 3600)
 
 
 def test_control_characters_in_a_url_or_a_user_agent_do_not_reach_the_terminal(recording):
@@ -142,6 +164,7 @@ def add_failures(recording, seconds=80, urls=9, addresses=9, **fields):
     [
         ({}, True),
         ({"status": 200, "body": 0}, True),
+        ({"status": 200, "body": 0, "sent": 0}, False),  # the visitors have left
         ({"urls": 1}, False),
         ({"addresses": 1}, False),
         ({"agent": "Mozilla/5.0 (compatible; Googlebot/2.1)"}, False),

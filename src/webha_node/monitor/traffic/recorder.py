@@ -9,15 +9,15 @@ from statistics import fmean
 
 from webha_node.failover.vitals import DiskProbe
 from webha_node.monitor.logs import read_journal
+from webha_node.monitor.traffic import access_log, cpu_use, follower, php_logs, query_log, store
+from webha_node.monitor.traffic.tally import SLOT_SECONDS, Subject, Tally
 from webha_node.site.model import Site
 from webha_node.site.webroot import get_document_root
 from webha_node.system import files
 from webha_node.system.sites import get_site_path
 from webha_node.system.vip import is_vip_local
-from webha_node.traffic import access_log, cpu_use, follower, php_logs, query_log, store
-from webha_node.traffic.tally import SLOT_SECONDS, Subject, Tally
 
-APACHE_LOG_DIR, QUERY_LOG = Path("/var/log/apache2"), Path("/var/log/mysql/webha-slow.log")
+APACHE_LOG_DIR = Path("/var/log/apache2")
 PHP_SLOW_LOG = "php-slow.log"  # beside Apache's logs, with which it is rotated
 SLOW_WRITE_SECONDS = 0.05
 _PARSERS = {
@@ -71,10 +71,10 @@ class Recorder:
 
     def _read_query_log(self, sites: Sequence[Site]) -> None:
         names = {site.user: site.name for site in sites}
-        for lines in self._follower.read_blocks(QUERY_LOG):
+        for lines in self._follower.read_blocks(query_log.QUERY_LOG):
             for query in (query for query in query_log.parse_queries(lines) if query.user in names):
                 self._find_tally(names[query.user], query.ended_at).add(Subject.QUERIES, query.text, query.seconds)
-        follower.rotate_if_large(QUERY_LOG, "mariadb")
+        follower.rotate_if_large(query_log.QUERY_LOG, "mariadb")
 
     def _note_update(self, site: Site) -> None:
         link = get_document_root(site.root)

@@ -10,9 +10,19 @@ from dataclasses import dataclass, field
 from enum import StrEnum
 from typing import NamedTuple
 
-from webha_node.traffic import cpu_use, php_logs
-from webha_node.traffic.redaction import BROWSER
-from webha_node.traffic.tally import OVERLOADED, PAGE_RESULTS, SEPARATOR, Entry, Subject, Tally
+from webha_node.monitor.traffic import cpu_use, php_logs
+from webha_node.monitor.traffic.redaction import BROWSER
+from webha_node.monitor.traffic.tally import (
+    HIT,
+    MISS,
+    OVERLOADED,
+    PAGE_RESULTS,
+    SEPARATOR,
+    SLOW_SECONDS,
+    Entry,
+    Subject,
+    Tally,
+)
 
 
 class Kind(StrEnum):
@@ -29,6 +39,7 @@ class Kind(StrEnum):
     UNCACHEABLE = "uncacheable"
     AGENT = "agent"
     CLIENT = "client"
+    BUSY_URL = "busy-url"
     TRAFFIC = "traffic"
     URL = "url"
 
@@ -42,8 +53,10 @@ class Blame(NamedTuple):
     harm: float  # about the seconds that it cost visitors or the server
 
 
-MAJORITY, LARGE_SHARE = 0.5, 0.3
-MAX_GAP_SECONDS, RECENT_SECONDS = 1800, 120
+MAJORITY, LARGE_SHARE, _FREQUENT_SHARE = 0.5, 0.3, 0.15
+# An incident ends after the shorter pause only if enough requests have worked meanwhile.
+MIN_GAP_SECONDS, MAX_GAP_SECONDS, _CONVINCING_RENDERS = 300, 1800, 50
+RECENT_SECONDS = 120
 # The requests that a cause must affect, and their share of those that ran the application meanwhile.
 _THRESHOLDS = {
     Kind.CRON: (0, 0.0),
@@ -51,15 +64,21 @@ _THRESHOLDS = {
     Kind.UNCACHEABLE: (50, MAJORITY),
     Kind.AGENT: (30, 0.1),
     Kind.CLIENT: (30, 0.1),
+    Kind.BUSY_URL: (100, MAJORITY),
     Kind.OTHER_LOAD: (5, 0.05),
     Kind.TRAFFIC: (20, 0.1),
     Kind.URL: (10, 0.1),
 }
 _DEFAULT_THRESHOLD = (3, 0.01)
 _FAILURE_HARM, _VAGUE_WEIGHT = 5.0, 0.3
-_HEAVY_CRON_SECONDS, _HEAVY_CLIENT_SECONDS, _SLOW_DISK_SECONDS, _MIN_SAMPLES = 15, 6, 0.15, 3
+_HEAVY_CRON_SECONDS, _HEAVY_URL_SECONDS, _HEAVY_CLIENT_SECONDS = 30, 15, 6  # in a minute
+_SLOW_DISK_SECONDS, _MIN_SAMPLES, _LOW_HIT_RATE = 0.15, 3, 0.15
 _COOKIE_REASON_PATTERN = re.compile(r"(?:sets the )?cookie (.+)")
-_UNCACHEABLE_REASONS = ("DONOTCACHEPAGE", "not public")
+# Each with the share of the pages that must have it. The page store finds the last two only after some requests.
+_UNCACHEABLE_REASONS = {
+    **dict.fromkeys(("DONOTCACHEPAGE", "not public", "excluded", "streamed"), MAJORITY),
+    **dict.fromkeys(("its data change with each request", "differs between visitors"), 0.05),
+}
 
 
 class Trace(NamedTuple):
@@ -84,12 +103,11 @@ def blame_minute(tally: Tally, site: str) -> Iterator[Blame]:
     slow = Entry("", tally.count(Subject.SLOW) + refused, tally.sum_seconds(Subject.SLOW) + _FAILURE_HARM * refused)
     if slow.number and (blame := _blame_waiting(tally, slow) or _blame_other_load(tally, site, slow)):
         yield blame
-    elif waste := _blame_cron(tally, site) or _blame_cache(tally) or _blame_client(tally):
+    elif waste := _blame_cron(tally, site) or _blame_cache(tally) or _blame_client(tally) or _blame_url(tally):
         yield waste._replace(harm=waste.harm + slow.seconds)
-    elif slow.number and (_is_busy(tally) or refused):
-        yield Blame(Kind.TRAFFIC, "", slow.number, _VAGUE_WEIGHT * slow.seconds)
     elif slow.number:
-        yield Blame(Kind.URL, "", slow.number, _VAGUE_WEIGHT * slow.seconds)
+        kind = Kind.TRAFFIC if _is_busy(tally) or refused else Kind.URL
+        yield _blame_frequent_place(tally, slow) or Blame(kind, "", slow.number, _VAGUE_WEIGHT * slow.seconds)
 
 
 def _blame_waiting(tally: Tally, slow: Entry) -> Blame | None:
@@ -109,6 +127,19 @@ def _blame_waiting(tally: Tally, slow: Entry) -> Blame | None:
         return Blame(Kind.QUERY, query.key, min(query.number, slow.number), slow.seconds)
     # When the CPUs are busy, every request is slow, and one sample says nothing.
     return code if code and (code.requests >= _MIN_SAMPLES or not _is_busy(tally)) else None
+
+
+def _blame_frequent_place(tally: Tally, slow: Entry) -> Blame | None:
+    """Return an add-on's file that has many samples, though not most.
+
+    Code that overloads the CPUs slows all other code down too, so many requests are sampled before they reach it.
+    """
+    traces = rank_traces(tally)
+    needed = max(_MIN_SAMPLES, _FREQUENT_SHARE * sum(entry.number for entry in traces))
+    for entry in traces:
+        if entry.number >= needed and parse_trace(entry.key).component not in (php_logs.CORE, php_logs.PLATFORM):
+            return Blame(Kind.CODE, entry.key, entry.number, slow.seconds)
+    return None
 
 
 def _is_busy(tally: Tally) -> bool:
@@ -132,23 +163,34 @@ def _blame_other_load(tally: Tally, site: str, slow: Entry) -> Blame | None:
 def _blame_cron(tally: Tally, site: str) -> Blame | None:
     cpu_seconds = tally.get_entry(Subject.CPU, cpu_use.name_cron_consumer(site)).seconds
     seconds = max(cpu_seconds, tally.sum_seconds(Subject.CRON_JOBS))
-    is_heavy = seconds >= max(_HEAVY_CRON_SECONDS, LARGE_SHARE * tally.sum_seconds(Subject.URLS))
+    needed = _HEAVY_CRON_SECONDS / (2 if tally.count(Subject.SLOW) >= _MIN_SAMPLES else 1)
+    is_heavy = seconds >= max(needed, LARGE_SHARE * tally.sum_seconds(Subject.URLS))
     return Blame(Kind.CRON, "", tally.count(Subject.SLOW), _VAGUE_WEIGHT * seconds) if is_heavy else None
 
 
 def _blame_cache(tally: Tally) -> Blame | None:
     """Return why the page cache has answered few requests, unless the reason is an ordinary one."""
-    reasons = Tally()
+    cookies, pages = Tally(), tally.count(Subject.RESULTS, PAGE_RESULTS)
     for entry in tally.rank(Subject.REASONS):
         if cookie := _COOKIE_REASON_PATTERN.fullmatch(entry.key):
-            reasons.add(Kind.COOKIE, cookie[1], entry.seconds, entry.number)
-        elif entry.key in _UNCACHEABLE_REASONS:
-            reasons.add(Kind.UNCACHEABLE, entry.key, entry.seconds, entry.number)
-    pages = tally.count(Subject.RESULTS, PAGE_RESULTS)
-    for kind in (Kind.COOKIE, Kind.UNCACHEABLE):
-        for name, (count, seconds) in reasons.tables[kind].items():
-            if count >= (LARGE_SHARE if kind == Kind.COOKIE else MAJORITY) * pages:
-                return Blame(kind, name, int(count), _VAGUE_WEIGHT * seconds)
+            cookies.add(Subject.REASONS, cookie[1], entry.seconds, entry.number)
+    for entry in cookies.rank(Subject.REASONS):
+        if entry.number >= LARGE_SHARE * pages:
+            return Blame(Kind.COOKIE, entry.key, entry.number, _VAGUE_WEIGHT * entry.seconds)
+    hits, misses = (tally.get_entry(Subject.RESULTS, result) for result in (HIT, MISS))
+    is_rate_low = misses.number > MAJORITY * pages and hits.number < _LOW_HIT_RATE * pages
+    for reason, share in _UNCACHEABLE_REASONS.items() if is_rate_low else ():
+        if tally.count(Subject.REASONS, [reason]) >= share * pages:
+            return Blame(Kind.UNCACHEABLE, reason, misses.number, _VAGUE_WEIGHT * misses.seconds)
+    return None
+
+
+def _blame_url(tally: Tally) -> Blame | None:
+    """Return a quick URL that so many visitors request that it has used most of PHP's time."""
+    top = tally.find_top(Subject.URLS)
+    is_heavy = top.seconds >= max(_HEAVY_URL_SECONDS, MAJORITY * tally.sum_seconds(Subject.URLS))
+    if is_heavy and top.seconds < SLOW_SECONDS * top.number and not top.key.endswith("/*"):
+        return Blame(Kind.BUSY_URL, top.key, top.number, _VAGUE_WEIGHT * top.seconds)
     return None
 
 
@@ -190,7 +232,9 @@ class IncidentFinder:
 
     def add_minute(self, at: int, tally: Tally) -> None:
         for key, incident in list(self._open.items()):
-            if at - next(reversed(incident.harm)) > MAX_GAP_SECONDS:
+            good_renders = self._renders - incident.earlier_renders - incident.renders
+            gap = MIN_GAP_SECONDS if good_renders >= _CONVINCING_RENDERS else MAX_GAP_SECONDS
+            if at - next(reversed(incident.harm)) > gap:
                 self._ended += [self._open.pop(key)] * incident.is_significant
         earlier_renders, self._renders = self._renders, self._renders + tally.count(Subject.URLS)
         for blame in blame_minute(tally, self._site):
@@ -205,9 +249,12 @@ class IncidentFinder:
                 incident.evidence.prune(50)
 
     def rank_incidents(self, until: float) -> list[Incident]:
-        """Return first what still does harm at ``until``, and then what has done the most."""
+        """Return first what still does harm at ``until``, and then what has done the most. Each cause counts once."""
         incidents = [*self._ended, *(incident for incident in self._open.values() if incident.is_significant)]
-        return sorted(incidents, key=lambda incident: measure_harm(incident, until), reverse=True)
+        worst: dict[tuple[Kind, str], Incident] = {}
+        for incident in sorted(incidents, key=lambda incident: measure_harm(incident, until), reverse=True):
+            worst.setdefault((incident.kind, incident.name), incident)
+        return list(worst.values())
 
 
 def measure_harm(incident: Incident, until: float) -> tuple[float, float]:

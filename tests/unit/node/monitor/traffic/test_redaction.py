@@ -4,8 +4,8 @@ import random
 
 import pytest
 
-from webha_node.traffic import php_logs
-from webha_node.traffic.redaction import name_agent, redact_message, redact_query, redact_url
+from webha_node.monitor.traffic import php_logs
+from webha_node.monitor.traffic.redaction import name_agent, redact_message, redact_query, redact_url
 
 
 @pytest.mark.parametrize(

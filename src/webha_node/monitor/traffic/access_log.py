@@ -5,13 +5,13 @@ import zlib
 from collections import Counter
 from collections.abc import Callable, Iterable
 
-from webha_node.traffic import redaction
-from webha_node.traffic.tally import BYPASS, CLOSED, FILE, HIT, MISS, OVERLOADED, SLOW_SECONDS, Subject, Tally
+from webha_node.monitor.traffic import redaction
+from webha_node.monitor.traffic.tally import BYPASS, CLOSED, FILE, HIT, MISS, OVERLOADED, SLOW_SECONDS, Subject, Tally
 
 SESSION_REASON = "session"
 TallyFinder = Callable[[float], Tally]  # returns the tally for a Unix time
 _QUOTED = r'"((?:[^"\\]|\\.)*+)"'
-_REQUEST_PATTERN = re.compile(rf"(\S+) .*?\] {_QUOTED} \d+ \S+ {_QUOTED} {_QUOTED} body=(\d+)")
+_REQUEST_PATTERN = re.compile(rf"(\S+) .*?\] {_QUOTED} \d+ (\d+) {_QUOTED} {_QUOTED} body=(\d+)")
 _RESULT_PATTERN = re.compile(
     rf"(\d+) ms=(\d+) status=(\d+) state={_QUOTED} cache={_QUOTED} reason={_QUOTED} php={_QUOTED}"
 )
@@ -37,7 +37,7 @@ def _count_result(text: bytes, find_tally: TallyFinder, count: int = 1, request:
     ended_at, milliseconds, status, state, cache, reason, route = match.groups()
     tally, seconds = find_tally(int(ended_at)), int(milliseconds) / 1000
     if status == "503":
-        result = OVERLOADED if state == "overloaded" else CLOSED
+        result = OVERLOADED if route != "-" and state in ("overloaded", "stalled", "-") else CLOSED
     elif cache.startswith("HIT"):
         result = HIT
     else:
@@ -47,7 +47,7 @@ def _count_result(text: bytes, find_tally: TallyFinder, count: int = 1, request:
     if result in (HIT, MISS, BYPASS):
         tally.add(Subject.DURATIONS, milliseconds[:2].ljust(len(milliseconds), "0"), count=count)
     if result in (MISS, BYPASS):
-        reason = route if result == BYPASS else "not cached yet" if reason == "-" else reason
+        reason = route if result == BYPASS else "a miss" if reason == "-" else reason
         tally.add(Subject.REASONS, redaction.make_printable(redaction.redact_name(reason)), seconds)
         _count_render(tally, request.decode(errors="replace"), status, seconds, has_session=route == SESSION_REASON)
     elif result == FILE and status.startswith("5"):  # such as an invalid .htaccess
@@ -57,7 +57,7 @@ def _count_result(text: bytes, find_tally: TallyFinder, count: int = 1, request:
 def _count_render(tally: Tally, text: str, status: str, seconds: float, *, has_session: bool) -> None:
     if not (match := _REQUEST_PATTERN.fullmatch(text)):
         return
-    address, request_line, _, user_agent, body_bytes = match.groups()
+    address, request_line, sent_bytes, _, user_agent, body_bytes = match.groups()
     method, target = request_line.partition(" ")[0], request_line.partition(" ")[2].partition(" ")[0]
     url, agent = redaction.redact_url(target), redaction.name_agent(user_agent)
     tally.add(Subject.URLS, url, seconds)
@@ -66,7 +66,8 @@ def _count_render(tally: Tally, text: str, status: str, seconds: float, *, has_s
         tally.add(Subject.AGENTS, agent, seconds)
     if seconds >= SLOW_SECONDS:
         tally.add(Subject.SLOW, url, seconds)
-    is_page = method == "GET" and re.search(r"[?.]|/wp-json/", target) is None
+    # Nothing is sent to a visitor who has stopped waiting.
+    is_page = method == "GET" and sent_bytes != "0" and re.search(r"[?.]|/wp-json/", target) is None
     if status.startswith("5") or (status == "200" and is_page and int(body_bytes) <= _EMPTY_BYTES):
         count_failure(tally, target, address, user_agent)
 

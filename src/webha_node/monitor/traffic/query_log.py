@@ -2,10 +2,12 @@
 
 import re
 from collections.abc import Iterable, Iterator
+from pathlib import Path
 from typing import NamedTuple
 
-from webha_node.traffic.redaction import redact_query
+from webha_node.monitor.traffic.redaction import redact_query
 
+QUERY_LOG = Path("/var/log/mysql/webha-slow.log")
 _HEADER_PATTERN = re.compile(
     rb"([^\[\s]*).*\n(?:#.*\n)*?# Query_time: (\d+\.\d+).*\n(?:(?:#|use ).*\n)*SET (?:\w+=\d+,)*timestamp=(\d+).*;\n"
 )

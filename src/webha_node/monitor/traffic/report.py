@@ -9,12 +9,10 @@ from itertools import groupby
 from typing import Any
 
 from webha_node.bricks.model import Values
-from webha_node.protocol import ReadTraffic
-from webha_node.system import sites
-from webha_node.traffic import store
-from webha_node.traffic.advice import describe_incident
-from webha_node.traffic.causes import Incident, IncidentFinder, measure_harm
-from webha_node.traffic.tally import (
+from webha_node.monitor.traffic import store
+from webha_node.monitor.traffic.advice import describe_incident
+from webha_node.monitor.traffic.causes import RECENT_SECONDS, Incident, IncidentFinder, Kind, measure_harm
+from webha_node.monitor.traffic.tally import (
     BYPASS,
     CLOSED,
     FILE,
@@ -28,11 +26,14 @@ from webha_node.traffic.tally import (
     Subject,
     Tally,
 )
+from webha_node.protocol import ReadTraffic
+from webha_node.system import sites
 
 __all__ = ["Values", "build_reports", "main"]
 
 PLOT_STEP_SECONDS = 900
 _LISTED_ENTRIES, _KEPT_KEYS = 10, 500
+_KINDS_IN_CODE = (Kind.ERRORS, Kind.CODE, Kind.QUERY, Kind.URL, Kind.COOKIE, Kind.UNCACHEABLE)
 _PLOTTED_SUBJECTS = (Subject.RESULTS, Subject.DURATIONS, Subject.FAILURES)
 # The report's lists, each with the names of its keys' parts.
 _LISTS: dict[str, tuple[Subject, *tuple[str, ...]]] = {
@@ -74,7 +75,7 @@ def _summarize(tally: Tally) -> dict[str, Any]:
     }
 
 
-def _describe_cause(incident: Incident, label: str, updates: Sequence[int]) -> dict[str, Any]:
+def _describe_cause(incident: Incident, label: str, updates: Sequence[int], until: float) -> dict[str, Any]:
     cause, step = describe_incident(incident, label)
     since = min(incident.harm)
     return {
@@ -82,9 +83,10 @@ def _describe_cause(incident: Incident, label: str, updates: Sequence[int]) -> d
         "cause": cause,
         "step": step,
         "since": since,
-        "until": max(incident.harm) + 60,
+        "until": min(max(incident.harm) + 60, round(until)),
+        "has_ended": not measure_harm(incident, until)[0],
         "requests": incident.requests,
-        "follows_update": any(0 <= since - at <= PLOT_STEP_SECONDS for at in updates),
+        "follows_update": incident.kind in _KINDS_IN_CODE and any(0 <= since - at <= RECENT_SECONDS for at in updates),
     }
 
 
@@ -106,7 +108,7 @@ def _build_report(brick: str, site: str, request: ReadTraffic) -> tuple[tuple[fl
     incidents, label = finder.rank_incidents(until)[:_LISTED_ENTRIES], site if sites.list_sites_if_several() else ""
     report = {
         "site": site,
-        "causes": [_describe_cause(incident, label, updates) for incident in incidents],
+        "causes": [_describe_cause(incident, label, updates, until) for incident in incidents],
         **_summarize(total),
         "slow": total.count(Subject.SLOW),
         "php_seconds": round(total.sum_seconds(Subject.URLS), 1),

@@ -5,10 +5,10 @@ from pathlib import Path
 
 import pytest
 
+from webha_node.monitor.traffic import access_log, report, store
+from webha_node.monitor.traffic.tally import SLOT_SECONDS, Tally
 from webha_node.protocol import ReadTraffic
 from webha_node.site.state_folders import STATE_DIR
-from webha_node.traffic import access_log, report, store
-from webha_node.traffic.tally import SLOT_SECONDS, Tally
 
 START = 1_790_000_040  # a full minute
 BROWSER = "Mozilla/5.0 (X11; Linux x86_64; rv:140.0) Gecko/20100101 Firefox/140.0"
@@ -17,7 +17,8 @@ BROWSER = "Mozilla/5.0 (X11; Linux x86_64; rv:140.0) Gecko/20100101 Firefox/140.
 def format_request(at, url="/", *, ms=100, status=200, address="192.0.2.1", agent=BROWSER, **fields):
     fields = {"state": "-", "cache": "MISS", "reason": "-", "php": "cacheable"} | fields
     return (
-        f'{address} - - [08/Jan/2027:17:40:00 +0000] "GET {url} HTTP/2.0" {status} 9000 "-" "{agent}" '
+        f'{address} - - [08/Jan/2027:17:40:00 +0000] "GET {url} HTTP/2.0" {status} {fields.pop("sent", 9000)} '
+        f'"-" "{agent}" '
         f"body={fields.pop('body', 8000)} end={int(at)} ms={ms} status={status} "
         + " ".join(f'{name}="{value}"' for name, value in fields.items())
         + "\n"

@@ -5,9 +5,9 @@ from collections.abc import Iterable, Sequence
 from itertools import groupby
 
 from webha_node.monitor.logs import LogEntry, parse_lines
-from webha_node.traffic import redaction
-from webha_node.traffic.access_log import TallyFinder, count_failure
-from webha_node.traffic.tally import SEPARATOR, Subject
+from webha_node.monitor.traffic import redaction
+from webha_node.monitor.traffic.access_log import TallyFinder, count_failure
+from webha_node.monitor.traffic.tally import SEPARATOR, Subject
 
 CORE = "the core"
 NETWORK, DATABASE, SLEEP, SESSION, FILES, QUEUE, CODE = (
@@ -27,7 +27,7 @@ _COMPONENT_PATTERN = re.compile(
     r"/(?:wp-content|app)/(mu-plugin|plugin|theme)s/([^/]+?)(?:\.php$|/)"
     r"|(?<!/core)(?<!/src)/(module|theme|profile)s/(?:contrib/|custom/)?([^/]+)/"
 )
-_PLATFORM = "plugin woocommerce"  # other plugins call it, as they call the core
+PLATFORM = "plugin woocommerce"  # other plugins call it, as they call the core
 _FRAME_PATTERN = re.compile(r"\[0x[0-9a-f]+\] (\S+?)\(\) (.+):\d+")
 # The first two are from templates/apache/request-notes.part. Drupal logs its exceptions itself.
 _NOTE_PATTERN = re.compile(r"webha: (\S+) from (\S+) \((.*?)\) ended with status (\d+) after a fatal error: (.*)")
@@ -83,11 +83,11 @@ def _describe_trace(frames: Sequence[tuple[str, str]]) -> str:
     """``frames`` has each function with the file that called it, from the innermost."""
     function, caller = frames[0]
     if caller.endswith("/prepend.php"):
-        return SEPARATOR.join((CORE, QUEUE, ""))
+        return SEPARATOR.join((CORE, QUEUE, "prepend.php"))
     activity = next((name for name, pattern in _ACTIVITIES.items() if re.fullmatch(pattern, function)), CODE)
     places = [(component, path) for _, path in frames if (component := name_component(path)) != CORE]
-    if places and places[0][0] == _PLATFORM:
-        places = [place for place in places if place[0] != _PLATFORM and "plugin " in place[0]] or places
+    if places and places[0][0] == PLATFORM:
+        places = [place for place in places if place[0] != PLATFORM and "plugin " in place[0]] or places
     component, path = places[0] if places else (CORE, caller)
     return SEPARATOR.join((component, activity, redaction.make_printable(path.rpartition("/")[2])))
 

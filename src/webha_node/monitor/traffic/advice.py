@@ -4,10 +4,11 @@ import json
 import shlex
 from collections.abc import Callable
 
+from webha_node.monitor.traffic import cpu_use, php_logs
+from webha_node.monitor.traffic.causes import Incident, Kind, parse_trace, rank_traces
+from webha_node.monitor.traffic.query_log import QUERY_LOG
+from webha_node.monitor.traffic.tally import SEPARATOR, Subject
 from webha_node.system.hints import TaskHint, format_console_command, format_logs_command
-from webha_node.traffic import cpu_use, php_logs
-from webha_node.traffic.causes import Incident, Kind, parse_trace, rank_traces
-from webha_node.traffic.tally import SEPARATOR, Subject
 
 Advice = tuple[str, str]
 _CONSUMERS = {
@@ -72,14 +73,16 @@ def _describe_code(incident: Incident, site: str) -> Advice:
 def _describe_query(incident: Incident, site: str) -> Advice:
     component = _name_caller(incident, php_logs.DATABASE)
     cause = f"{_name_slow_pages(incident)} because of a slow query of {_name_in_sentence(component)}: {incident.name}"
-    step = _advise_on_component(component, site, "slow").replace("Fix", "fix", 1)
-    return cause, f"Add an index if one is missing. Otherwise, {step}"
+    return cause, f"Add an index, or change the query. The full text is in {QUERY_LOG} on the node."
 
 
 def _describe_disk(incident: Incident, _site: str) -> Advice:
     disk = incident.evidence.get_entry(Subject.DISKS, incident.name)
     cause = f"the disk of {incident.name} is slow: a small write takes {1000 * disk.seconds / disk.number:.0f} ms"
-    return cause, f"Check that disk. To go on without the node, run: {TaskHint('evict', node=incident.name)}"
+    return (
+        cause,
+        f"Check that disk. If it stays slow and the node is still in the cluster, run: {TaskHint('evict', node=incident.name)}",
+    )
 
 
 def _describe_cron(incident: Incident, site: str) -> Advice:
@@ -109,7 +112,10 @@ def _describe_cookie(incident: Incident, site: str) -> Advice:
 
 def _describe_uncacheable(incident: Incident, _site: str) -> Advice:
     url = incident.evidence.rank_urls(Subject.URLS)[0].key
-    return f"the site keeps most pages, such as {url}, out of the page cache: {incident.name}", "See docs/caches.md."
+    return (
+        f"the site keeps most pages, such as {url}, out of the page cache: {incident.name}",
+        "Find the plugin or module that causes this (docs/caches.md).",
+    )
 
 
 def _describe_crawler(incident: Incident, _site: str) -> Advice:
@@ -119,6 +125,14 @@ def _describe_crawler(incident: Incident, _site: str) -> Advice:
     cause = f"the {'crawler' if is_agent else 'client'} {incident.name} takes {share:.0%} of PHP's time"
     line = f"blocked_clients = {json.dumps([incident.name])}"
     return cause, f"Unless it is {'welcome' if is_agent else 'your own proxy'}, add this setting and deploy: {line}"
+
+
+def _describe_busy_url(incident: Incident, site: str) -> Advice:
+    share = incident.evidence.get_entry(Subject.URLS, incident.name).seconds / incident.evidence.sum_seconds(
+        Subject.URLS
+    )
+    cause = f"{incident.requests:,} uncached requests for {incident.name} take {share:.0%} of PHP's time"
+    return cause, f"Make your pages request it less often. To see which do, run: {format_logs_command('web', site)}"
 
 
 def _describe_traffic(incident: Incident, _site: str) -> Advice:
@@ -142,6 +156,7 @@ _DESCRIBERS: dict[Kind, Callable[[Incident, str], Advice]] = {
     Kind.UNCACHEABLE: _describe_uncacheable,
     Kind.AGENT: _describe_crawler,
     Kind.CLIENT: _describe_crawler,
+    Kind.BUSY_URL: _describe_busy_url,
     Kind.TRAFFIC: _describe_traffic,
     Kind.URL: _describe_url,
 }

@@ -10,9 +10,9 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any, NamedTuple
 
+from webha_node.monitor.traffic.tally import Tally
 from webha_node.site.state_folders import STATE_DIR
 from webha_node.system import files, sites
-from webha_node.traffic.tally import Tally
 
 SPOOL_DIR = Path("/run/webha-watch/traffic")
 FOLDER = f"{STATE_DIR}/traffic"  # in a site's folder on the volume
