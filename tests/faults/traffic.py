@@ -12,10 +12,10 @@ from statistics import median
 from tests.faults.comparison import run_benchmark
 from tests.faults.load import install_tools, measure_rate, send_load
 from tests.faults.report import describe_machine, print_result
-from tests.lab.nodes import find_active_node, on
+from tests.lab.nodes import find_active_node, on, wait_until
 from webha.ground.manifest import NODE_ARCHIVE
 
-FOLDER, TWINS, PORTS = "/run/webha-traffic-bench", "/etc/apache2/sites-enabled/zz-bench.conf", (8081, 8082)
+FOLDER, TWINS, PORTS = "/run/webha-traffic-bench", "/etc/apache2/sites-enabled/zz-bench.conf", (18081, 18082)
 _PRELUDE = f"""
 import json, pathlib, random, resource, sys, time
 sys.path.insert(0, "{NODE_ARCHIVE}")
@@ -84,6 +84,7 @@ def compare_throughput(node: str, times: int) -> dict[str, object]:
     on(node, f"printf %s {shlex.quote(twins)} > {TWINS}; systemctl reload apache2")
     result: dict[str, object] = {}
     try:
+        wait_until(lambda: bool(on(node, f"ss -Hltn sport = :{PORTS[1]}")), 30, "Apache listens on the ports")
         for name, cookie in (("cached", ""), ("uncached", "_ga=1; uncached=1")):
             for port in PORTS * 3:
                 send_load(node, 2, 1, port=port, cookie=cookie)

@@ -55,6 +55,7 @@ _TRANSLATIONS = {
     "errors": ("Errors", "Errores"),
     "p95_ms": ("95% of pages within", "95% de las páginas en"),
     "hit_rate": ("Pages from the cache", "Páginas de la caché"),
+    "thousands": (",", "."),
     "top": ("scale to", "escala hasta"),
     "update": ("update", "actualización"),
     "failover": ("failover", "cambio de nodo"),

@@ -70,7 +70,7 @@ def _describe_code(incident: Incident, site: str) -> Advice:
     return cause, _advise_on_component(component, site, "slow")
 
 
-def _describe_query(incident: Incident, site: str) -> Advice:
+def _describe_query(incident: Incident, _site: str) -> Advice:
     component = _name_caller(incident, php_logs.DATABASE)
     cause = f"{_name_slow_pages(incident)} because of a slow query of {_name_in_sentence(component)}: {incident.name}"
     return cause, f"Add an index, or change the query. The full text is in {QUERY_LOG} on the node."
@@ -79,10 +79,8 @@ def _describe_query(incident: Incident, site: str) -> Advice:
 def _describe_disk(incident: Incident, _site: str) -> Advice:
     disk = incident.evidence.get_entry(Subject.DISKS, incident.name)
     cause = f"the disk of {incident.name} is slow: a small write takes {1000 * disk.seconds / disk.number:.0f} ms"
-    return (
-        cause,
-        f"Check that disk. If it stays slow and the node is still in the cluster, run: {TaskHint('evict', node=incident.name)}",
-    )
+    command = TaskHint("evict", node=incident.name)
+    return cause, f"Check that disk. If it stays slow and the node is still in the cluster, run: {command}"
 
 
 def _describe_cron(incident: Incident, site: str) -> Advice:
@@ -107,7 +105,7 @@ def _describe_cookie(incident: Incident, site: str) -> Advice:
         return cause, "The site's PHP sets it for anonymous visitors: find its name in the code, and turn that off."
     place = f" of the site {site}" if site else ""
     line = f"page_cache_cookies = {json.dumps([incident.name])}"
-    return cause, f"If no page depends on it, add this to the settings{place} and deploy: {line}"
+    return cause, f"If no page depends on it, add it to this setting{place}, and deploy: {line}"
 
 
 def _describe_uncacheable(incident: Incident, _site: str) -> Advice:
@@ -124,7 +122,10 @@ def _describe_crawler(incident: Incident, _site: str) -> Advice:
     share = entry.seconds / incident.evidence.sum_seconds(Subject.URLS)
     cause = f"the {'crawler' if is_agent else 'client'} {incident.name} takes {share:.0%} of PHP's time"
     line = f"blocked_clients = {json.dumps([incident.name])}"
-    return cause, f"Unless it is {'welcome' if is_agent else 'your own proxy'}, add this setting and deploy: {line}"
+    return (
+        cause,
+        f"Unless it is {'welcome' if is_agent else 'your own proxy'}, add it to this setting, and deploy: {line}",
+    )
 
 
 def _describe_busy_url(incident: Incident, site: str) -> Advice:
