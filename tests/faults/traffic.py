@@ -6,13 +6,13 @@ import re
 import shlex
 import sys
 import time
+from itertools import batched
 from pathlib import Path
 from statistics import median
 
 from tests.faults.comparison import run_benchmark
-from tests.faults.load import install_tools, measure_rate, send_load
 from tests.faults.report import describe_machine, print_result
-from tests.lab.nodes import find_active_node, on, wait_until
+from tests.lab.nodes import VIP, find_active_node, on, wait_until
 from webha.ground.manifest import NODE_ARCHIVE
 
 FOLDER, TWINS, PORTS = "/run/webha-traffic-bench", "/etc/apache2/sites-enabled/zz-bench.conf", (18081, 18082)
@@ -49,6 +49,25 @@ _REPORT = f"""
 requests = report.build_reports("{FOLDER}", ReadTraffic(0, now, "main"))[0]["requests"]
 print(json.dumps({{"requests": requests, "report_mb": {_MEMORY}}}))
 """
+# A turn is a batch of pipelined requests. It is so short that both ports meet the same noise of the machine.
+_TURNS = f"""
+import json, socket, sys, time
+cookie, batch, times = sys.argv[1], int(sys.argv[2]), int(sys.argv[3])
+def time_batch(port):
+    head = f"GET / HTTP/1.1\\r\\nHost: {VIP}:{{port}}\\r\\nAccept-Encoding: gzip\\r\\nCookie: {{cookie}}\\r\\n"
+    started_at = time.perf_counter()
+    with socket.create_connection(("{VIP}", port)) as connection:
+        connection.sendall((f"{{head}}\\r\\n" * (batch - 1) + f"{{head}}Connection: close\\r\\n\\r\\n").encode())
+        answers = connection.makefile("rb").read()
+    seconds = time.perf_counter() - started_at
+    assert answers.count(b"HTTP/1.1 200 OK") == batch, answers[:300]
+    return seconds
+for port in {PORTS} * 5:
+    time_batch(port)
+    time.sleep(0.5)
+turns = [{{port: time_batch(port) for port in {PORTS}[:: (-1) ** turn]}} for turn in range(times)]
+print(json.dumps([[turn[port] for port in {PORTS}] for turn in turns]))
+"""
 
 
 def measure_report(node: str, requests: int, hours: int) -> dict[str, float]:
@@ -78,38 +97,35 @@ def build_twins(configuration: str) -> str:
     )
 
 
-def compare_throughput(node: str, times: int) -> dict[str, object]:
-    install_tools(node)
+def compare_throughput(node: str, times: int, *, is_cached: bool) -> dict[str, object]:
     twins = build_twins(on(node, "cat /etc/apache2/sites-enabled/webha.conf") + "\n")
     on(node, f"printf %s {shlex.quote(twins)} > {TWINS}; systemctl reload apache2")
-    result: dict[str, object] = {}
+    cookie, batch = ("_ga=1", 100) if is_cached else ("_ga=1; uncached=1", 1)
     try:
         wait_until(lambda: bool(on(node, f"ss -Hltn sport = :{PORTS[1]}")), 30, "Apache listens on the ports")
-        for name, cookie in (("cached", ""), ("uncached", "_ga=1; uncached=1")):
-            for port in PORTS * 3:
-                send_load(node, 2, 1, port=port, cookie=cookie)
-            turns = [
-                {port: measure_rate(node, 2, port, cookie) for port in PORTS[:: (-1) ** turn]} for turn in range(times)
-            ]
-            ours, plain = ([turn[port] for turn in turns] for port in PORTS)
-            result[name] = {"per_s": median(ours), "ratio": round(sum(ours) / sum(plain), 3)}
+        turns = json.loads(on(node, shlex.join(("python3", "-c", _TURNS, cookie, str(batch), str(times))), timeout=900))
     finally:
         on(node, f"rm {TWINS}; systemctl reload apache2")
-    return result
+    ratios = [plain / ours for ours, plain in turns]
+    return {
+        "per_s": round(batch / median(ours for ours, _ in turns), 1),
+        "ratio": round(median(ratios), 3),
+        "ratios_of_quarters": [round(median(part), 3) for part in batched(ratios, -(-times // 4), strict=False)],
+    }
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(prog="script/bench traffic", description=__doc__)
-    parser.add_argument("trial", choices=("report", "logging"))
+    parser.add_argument("trial", choices=("report", "cached", "uncached"))
     parser.add_argument("--requests", type=int, default=1_000_000)
     parser.add_argument("--hours", type=int, default=24)
-    parser.add_argument("--times", type=int, default=20)
+    parser.add_argument("--times", type=int, default=400)
     parser.add_argument("--json", type=Path, metavar="FILE")
     arguments, node = parser.parse_args(), find_active_node()
     if arguments.trial == "report":
         result = measure_report(node, arguments.requests, arguments.hours)
     else:
-        result = compare_throughput(node, arguments.times)
+        result = compare_throughput(node, arguments.times, is_cached=arguments.trial == "cached")
     print_result({"machine": describe_machine(), **result}, arguments.json)
 
 
