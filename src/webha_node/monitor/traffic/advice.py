@@ -55,13 +55,9 @@ def _describe_errors(incident: Incident, site: str) -> Advice:
 
 def _describe_outside_service(incident: Incident, site: str) -> Advice:
     component = _name_caller(incident, php_logs.NETWORK)
-    cause = (
-        f"{_name_in_sentence(component)} waits for the outside service {incident.name}, so {_name_slow_pages(incident)}"
-    )
-    return (
-        cause,
-        f"Check that service. Otherwise, {_advise_on_component(component, site, 'slow').replace('Fix', 'fix', 1)}",
-    )
+    cause = f"{_name_in_sentence(component)} waits for the outside service {incident.name}"
+    step = _advise_on_component(component, site, "slow")
+    return f"{cause}, so {_name_slow_pages(incident)}", f"Check that service. Otherwise, {step[0].lower()}{step[1:]}"
 
 
 def _describe_code(incident: Incident, site: str) -> Advice:
@@ -116,23 +112,29 @@ def _describe_uncacheable(incident: Incident, _site: str) -> Advice:
     )
 
 
-def _describe_crawler(incident: Incident, _site: str) -> Advice:
-    is_agent = incident.kind == Kind.AGENT
-    entry = incident.evidence.get_entry(Subject.AGENTS if is_agent else Subject.CLIENTS, incident.name)
-    share = entry.seconds / incident.evidence.sum_seconds(Subject.URLS)
-    cause = f"the {'crawler' if is_agent else 'client'} {incident.name} takes {share:.0%} of PHP's time"
+def _format_php_share(incident: Incident, subject: Subject) -> str:
+    seconds = incident.evidence.get_entry(subject, incident.name).seconds
+    return f"{seconds / incident.evidence.sum_seconds(Subject.URLS):.0%} of PHP's time"
+
+
+def _advise_on_blocking(incident: Incident, exception: str) -> str:
     line = f"blocked_clients = {json.dumps([incident.name])}"
-    return (
-        cause,
-        f"Unless it is {'welcome' if is_agent else 'your own proxy'}, add it to this setting, and deploy: {line}",
-    )
+    return f"Unless it is {exception}, add it to this setting, and deploy: {line}"
+
+
+def _describe_agent(incident: Incident, _site: str) -> Advice:
+    cause = f"the crawler {incident.name} takes {_format_php_share(incident, Subject.AGENTS)}"
+    return cause, _advise_on_blocking(incident, "welcome")
+
+
+def _describe_client(incident: Incident, _site: str) -> Advice:
+    cause = f"the client {incident.name} takes {_format_php_share(incident, Subject.CLIENTS)}"
+    return cause, _advise_on_blocking(incident, "your own proxy")
 
 
 def _describe_busy_url(incident: Incident, site: str) -> Advice:
-    share = incident.evidence.get_entry(Subject.URLS, incident.name).seconds / incident.evidence.sum_seconds(
-        Subject.URLS
-    )
-    cause = f"{incident.requests:,} uncached requests for {incident.name} take {share:.0%} of PHP's time"
+    share = _format_php_share(incident, Subject.URLS)
+    cause = f"{incident.requests:,} uncached requests for {incident.name} take {share}"
     return cause, f"Make your pages request it less often. To see which do, run: {format_logs_command('web', site)}"
 
 
@@ -155,8 +157,8 @@ _DESCRIBERS: dict[Kind, Callable[[Incident, str], Advice]] = {
     Kind.OTHER_LOAD: _describe_other_load,
     Kind.COOKIE: _describe_cookie,
     Kind.UNCACHEABLE: _describe_uncacheable,
-    Kind.AGENT: _describe_crawler,
-    Kind.CLIENT: _describe_crawler,
+    Kind.AGENT: _describe_agent,
+    Kind.CLIENT: _describe_client,
     Kind.BUSY_URL: _describe_busy_url,
     Kind.TRAFFIC: _describe_traffic,
     Kind.URL: _describe_url,
