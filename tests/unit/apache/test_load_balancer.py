@@ -74,7 +74,8 @@ def test_php_and_the_access_log_get_the_visitors_address_through_the_proxy_proto
     with run_haproxy(server, "https") as curl:
         answer = fetch(curl, protocol, "-H", "X-Forwarded-For: 203.0.113.7", f"https://{NAME}/echo.php")
     assert answer == f"{VISITOR} on"
-    assert wait_until(lambda: f"{VISITOR} GET /echo.php" in (server.folder / "access.log").read_text(), 10, 0.1)
+    log = server.folder / "access.log"
+    assert wait_until(lambda: re.search(f'(?m)^{VISITOR} .*"GET /echo.php', log.read_text()), 10, 0.1)
 
 
 def test_http_behind_haproxy_redirects_to_https_serves_acme_challenges_and_ignores_x_forwarded_proto(server):

@@ -2,6 +2,7 @@
 
 import http.client
 import os
+import re
 import shutil
 import subprocess
 import time
@@ -62,7 +63,7 @@ def test_php_overload_answers_503_while_static_files_and_health_checks_are_serve
     assert sorted(status for status, _, _ in responses) == [200] * 4 + [503] * 256
     labels = {(headers["Retry-After"], headers["X-Webha-State"]) for status, _, headers in responses if status == 503}
     assert labels == {("10", "overloaded")}
-    assert any("Service Unavailable" in body for _, body, _ in responses), "Apache's own 503"
+    assert any(body == "The site is unavailable." for _, body, _ in responses), "Apache's own 503"
     assert server.ask("/visitor.php")[0] == 200
     assert Path(f"{server.folder}{get_overload_marker('main')}").exists()
 
@@ -73,7 +74,7 @@ def test_x_forwarded_for_is_accepted_only_from_a_trusted_proxy(server):
     assert server.ask("/visitor.php", **forwarded)[1] == "127.0.0.1 off"
     assert server.ask("/office/a.txt", source="127.0.0.2", **forwarded)[0] == 403
     log = server.folder / "access.log"  # Apache writes it after the response
-    assert wait_until(lambda: "203.0.113.7 GET /visitor.php" in log.read_text(), 10, 0.1)
+    assert wait_until(lambda: re.search(r'(?m)^203.0.113.7 .*"GET /visitor.php', log.read_text()), 10, 0.1)
 
 
 def test_acme_challenge_on_the_shared_volume_is_served_at_once(server):
