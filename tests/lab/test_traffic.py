@@ -85,6 +85,7 @@ def test_empty_front_page_and_failing_cron_are_problems_and_are_alerted(
     since = time.time()
     set_trial("blank")
     print(f"empty front page: alerted after {recipients.told('problem', since, 240, 'the page is empty'):.0f} s")
+    assert [problem["about"] for problem in recipients.got("url", since)[0]["body"]["problems"]] == ["shop"]
     assert "its front page is empty" in sites.run("status", code=1)
     since = time.time()
     set_trial("cron")

@@ -22,7 +22,7 @@ from webha.cluster.manifest import BACK_UP_CIB_COMMAND
 from webha.cluster.online import DIAGNOSTICS_COMMAND, build_online_wait_command
 from webha.ground import shell
 from webha.ground.conversions import to_tuple
-from webha.ground.problem import list_messages
+from webha.ground.problem import STATUS_HINT, list_messages
 from webha.ground.scripts import load_script
 from webha.ground.verdict import Action
 from webha.machine.operations import Commands
@@ -388,7 +388,7 @@ def site_reachable(
     for url in (f"{scheme}://{address}/" for scheme in to_tuple(schemes)):
         page = host.get_fact(SitePage, url=url)
         if page is not None and page.is_in_maintenance(site):
-            summary.add_final_note("The site is in maintenance mode, or webha clean has closed it: visitors get 503.")
+            summary.add_final_note(f"{url} answers 503, because it is closed or in maintenance mode: see {STATUS_HINT}")
         elif page is None or not page.is_served_by(site, empty):
             failing_urls.append(url)
     for url in failing_urls:

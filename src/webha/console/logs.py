@@ -30,10 +30,11 @@ class Entry(NamedTuple):
 
 
 def parse_since(text: str, now: float) -> float:
-    """Return the Unix time for an age such as ``2h``, or for a date and time. Raises ValueError."""
+    """Return the Unix time for an age such as ``2h``, a time of today, or a date and time. Raises ValueError."""
     if age := re.fullmatch(r"(\d{1,6})([smhd])", text):
         return max(0, now - int(age[1]) * _SECONDS_BY_UNIT[age[2]])
-    return max(0, datetime.fromisoformat(text).timestamp())
+    today = time.strftime("%Y-%m-%d ", time.localtime(now)) if re.fullmatch(r"\d\d:\d\d", text) else ""
+    return max(0, datetime.fromisoformat(today + text).timestamp())
 
 
 class NodeLog:

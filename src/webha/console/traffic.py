@@ -66,14 +66,22 @@ def _format_time(at: float) -> str:
 
 
 def _format_period(cause: Report) -> str:
-    since, until, today = _format_time(cause["since"]), _format_time(cause["until"]), _format_time(time.time())[:11]
+    since, until, today = (
+        _format_time(cause["since"]),
+        _format_time(cause["until"] + 59),
+        _format_time(time.time())[:11],
+    )
     return f"{since.removeprefix(today)} to {until.removeprefix(since[:11])}"
+
+
+def _describe_absent_cause(report: Report) -> str:
+    return "No cause found: there are too few errors to tell." if report["errors"] else "No problem found."
 
 
 def _list_causes(report: Report, request: ReadTraffic, prefix: str) -> Iterator[str]:
     if not report["causes"]:
         limit = f" The records go back {KEPT_DAYS} days." if request.since < time.time() - KEPT_DAYS * 86400 else ""
-        yield prefix + ("No problem found." if report["requests"] else "No requests were recorded.") + limit
+        yield prefix + (_describe_absent_cause(report) if report["requests"] else "No requests were recorded.") + limit
         return
     first, *others = report["causes"]
     ending = ", now over" if first["has_ended"] else ""
@@ -96,8 +104,9 @@ def _list_totals(report: Report) -> Iterator[str]:
             f"{report['pages']:,} pages: {report['hit_rate']:.0%} from the cache, median {report['median_ms']:,} ms, "
             f"95% within {report['p95_ms']:,} ms, {report['slow']:,} over 1 s"
         )
-    closed = f"; answered as closed: {results['closed']:,}" if results["closed"] else ""
-    yield f"Errors: {report['errors']:,}; of these, turned away by an overload: {results['overloaded']:,}{closed}"
+    yield f"Errors: {report['errors']:,}, including {results['overloaded']:,} turned away by an overload"
+    if results["closed"]:
+        yield f"Requests while the site was closed: {results['closed']:,}"
 
 
 def _list_details(report: Report) -> Iterator[str]:

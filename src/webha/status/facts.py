@@ -208,7 +208,7 @@ class Status(ParallelProbe[NodeStatus]):
             queries["capacity"] = f"{build_program_command('capacity')} || :"
             queries["checks"] = f"{hints.build_style_assignment()} {build_program_command('checks')} || :"
             page_query = site_queries.build_front_page_query(Site(root, vip, database, user))
-            queries["front page"] = f"timeout {query_timeout - 2} sh -c {quote(page_query)} || :"
+            queries["front page"] = f"({page_query}) || :"
         if active_port:
             queries["health url"] = (
                 f"{probe.CURL_WITHOUT_PROXY} -s -o /dev/null -m {query_timeout - 2} -w '%{{http_code}} ' "

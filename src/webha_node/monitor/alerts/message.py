@@ -11,6 +11,7 @@ from email.message import EmailMessage
 from email.utils import format_datetime
 from typing import Any
 
+from webha_node.monitor import site_health
 from webha_node.monitor.alerts.events import (
     NODE_DELAY_SECONDS,
     NODE_DOWN_CODES,
@@ -133,7 +134,12 @@ def _describe_opened_topic(topic: str, issues: Iterable[Issue]) -> str:
         # Name the cause: the full disk, not the database that it stopped
         first = min(topic_issues, key=lambda issue: issue.problem.since)
         return f"{topic} does not serve ({sanitize_line(first.problem.text)})"
-    return sanitize_line(f"{topic_issues[0].node}: {topic_issues[0].problem.text}")
+    return sanitize_line(f"{_name_source(topic_issues[0])}{topic_issues[0].problem.text}")
+
+
+def _name_source(issue: Issue) -> str:
+    """Return the prefix with the node that has found a problem, unless that node has no part in it."""
+    return "" if issue.problem.code in (*NODE_DOWN_CODES, *site_health.CODES) else f"{issue.node}: "
 
 
 def _describe_resolved_topic(topic: str, view: ClusterView, previous_texts: Mapping[str, str]) -> str:
@@ -143,9 +149,8 @@ def _describe_resolved_topic(topic: str, view: ClusterView, previous_texts: Mapp
 
 
 def _format_issue_lines(issue: Issue) -> list[str]:
-    source = "" if issue.problem.code in NODE_DOWN_CODES else f"{issue.node}: "  # that text names another node
     return [
-        sanitize_line(f"- {source}{issue.problem.text} (since {_format_local_time(issue.problem.since)})"),
+        sanitize_line(f"- {_name_source(issue)}{issue.problem.text} (since {_format_local_time(issue.problem.since)})"),
         f"  {sanitize_line(issue.problem.help)}",
     ]
 

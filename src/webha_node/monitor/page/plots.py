@@ -44,10 +44,10 @@ def render_site_plots(
             f'<figure class="{key}"><figcaption><span>{strings[key]}: <b>{total}</b></span> '
             f'<span class="soft">{strings["top"]} {format_value(key, top)}</span></figcaption>'
             f'<svg viewBox="0 0 {_STEPS} {_HEIGHT}" preserveAspectRatio="none" role="img" aria-label="{strings[key]}">'
-            f'{bars}{marks}</svg><p class="top soft">{axis}</p></figure>'
+            f'{marks}{bars}</svg><p class="top soft">{axis}</p></figure>'
         )
     yield "</div>"
-    for cause in report["causes"][:3]:
+    for cause in sorted(report["causes"][:3], key=lambda cause: cause["since"]):
         period = f"{_format_clock(cause['since'])}–{_format_clock(cause['until'])}"  # noqa: RUF001 (a range)
         yield f'<p><span class="soft">{period}</span> <span lang="en">{escape(cause["cause"])}</span></p>'
 

@@ -156,18 +156,16 @@ def read_further_backup_records() -> dict[str, Mapping[str, object]]:
 def list_failed_units() -> tuple[str, ...] | None:
     """Return the failed systemd units, or None if systemd does not answer."""
     output = capture_stdout("systemctl", "list-units", "--failed", "--plain", "--no-legend", "--no-pager")
-    # One failed run of cron is no reason for an alert, and site_health reports several.
-    units = parse_failed_units(output or "")
-    return None if output is None else tuple(unit for unit in units if not unit.startswith("webha-cron"))
+    return None if output is None else parse_failed_units(output)
 
 
 def parse_failed_units(output: str) -> tuple[str, ...]:
-    """Return the unit names in the output of ``systemctl list-units``, without login sessions.
+    """Return the unit names in the output of ``systemctl list-units``, without login sessions and cron.
 
-    A failed session is harmless, and stays in the list.
+    A failed session is harmless, and stays in the list. site_health reports a cron that fails more than once.
     """
     names = (line.split()[0] for line in output.splitlines() if line.strip())
-    return tuple(name for name in names if not re.fullmatch(r"session-\w+\.scope", name))
+    return tuple(name for name in names if not re.fullmatch(r"session-\w+\.scope|webha-cron(@.+)?\.service", name))
 
 
 def find_vip_mac_addresses(vip: str) -> tuple[str, ...] | None:

@@ -8,11 +8,12 @@ from webha_node.monitor.state import Problem, create_problem
 from webha_node.monitor.watch.checks import has_data
 from webha_node.site.application import Application
 from webha_node.site.apps import APPS
-from webha_node.site.model import Site
+from webha_node.site.model import Site, list_further_sites
 from webha_node.system import sites
 from webha_node.system.commands import run
 from webha_node.system.hints import format_logs_command
 from webha_node.system.vip import is_vip_local
+from webha_node.values import load_values
 from webha_node.web.fpm import SITE_UNIT
 
 CODES = ("front-page", "site-failing")  # for the first site, and for a further one
@@ -43,7 +44,9 @@ def _describe_failure(site: Site) -> str:
     # Apache's answer is the same for a missing PHP-FPM as for an overloaded one.
     if run("systemctl", "is-active", sites.add_label(SITE_UNIT, site.name)).stdout.strip() in ("inactive", "failed"):
         return "its PHP-FPM does not run"
-    return Application(site).describe_page_failure()
+    # Unlike the inspection's plan, these have the names under which the sites answer.
+    served = (known for known in (load_values(Site, "site"), *list_further_sites()) if known.name == site.name)
+    return next((Application(known).describe_page_failure() for known in served), "")
 
 
 def _awaits_data(site: inspector.InspectedSite) -> bool:

@@ -49,7 +49,7 @@ def test_healthy_site_with_a_few_slow_requests_and_a_stray_error_has_no_cause(re
         recording.add_requests([format_request(START + second, "/wp-admin/", ms=3000, php="session")])
         recording.find_tally(START).add(Subject.TRACES, f"plugin woocommerce\t{php_logs.CODE}\t{file}")
     recording.add_requests([format_request(START + 99, "/old/", status=500)])
-    assert get_headline(recording) == "No problem found."
+    assert get_headline(recording) == "No cause found: there are too few errors to tell."
 
 
 @pytest.mark.parametrize(
