@@ -33,7 +33,8 @@ def find_page_problems(statuses: NodeStatuses, expected: ExpectedStack) -> list[
     # These requests have seen only the status, and not the page to which it redirects.
     failures = [status.vip.page_failure for status in statuses.values() if status.vip.page_failure]
     if failures and not problems and not is_closed:
-        return [build_problem("front-page", f"the site fails: {failures[0]}", format_logs_command("php"))]
+        command = format_logs_command("php", FIRST_SITE if expected.data.further_sites else "")
+        return [build_problem("front-page", f"the site {FIRST_SITE} fails: {failures[0]}", command)]
     return problems
 
 

@@ -15,7 +15,7 @@ from webha_node.system.hints import format_console_command, format_logs_command
 CODES = ("site-errors", "cron-failing")
 CRON_UNIT_PATH = Path("/etc/systemd/system/webha-cron.service")
 MIN_CRON_FAILURES = 2
-LOOKBACK_SECONDS, LASTING_SECONDS = 600, 2 * SLOT_SECONDS
+LOOKBACK_SECONDS, LASTING_SECONDS, MAX_PAUSE_SECONDS = 240, 2 * SLOT_SECONDS, 3 * SLOT_SECONDS
 MIN_PAGES, MIN_FAILURES, MIN_FAILED_SHARE = 20, 3, 0.05
 
 
@@ -37,7 +37,8 @@ def are_pages_failing(records: Sequence[store.Record]) -> bool:
     total, failed_at = Tally(), list[int]()
     for record in reversed(records):
         is_older = records[-1].at - record.at > (LASTING_SECONDS if failed_at else 0)
-        if is_older and total.count(Subject.RESULTS, PAGE_RESULTS) >= MIN_PAGES:
+        has_paused = bool(failed_at) and failed_at[-1] - record.at > MAX_PAUSE_SECONDS
+        if has_paused or (is_older and total.count(Subject.RESULTS, PAGE_RESULTS) >= MIN_PAGES):
             break
         total.merge(record.tables)
         failed_at += [record.at] * (Subject.FAILED_VISITORS in record.tables)

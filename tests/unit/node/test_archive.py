@@ -199,6 +199,7 @@ def test_changing_a_shared_module_changes_the_checksum_of_every_helper_program_t
         "handover",
         "ready",
         "site",
+        "traffic",
         "upgrade-hook",
         "upgrades",
         "upkeep",

@@ -40,6 +40,7 @@ _NOT_CAPTURED = (
     "capacity",
     "updates",
     "checks",
+    "front page",
 )  # optional
 
 Questions = tuple[str, ...]

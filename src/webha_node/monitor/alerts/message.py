@@ -134,10 +134,10 @@ def _describe_opened_topic(topic: str, issues: Iterable[Issue]) -> str:
         # Name the cause: the full disk, not the database that it stopped
         first = min(topic_issues, key=lambda issue: issue.problem.since)
         return f"{topic} does not serve ({sanitize_line(first.problem.text)})"
-    return sanitize_line(f"{_name_source(topic_issues[0])}{topic_issues[0].problem.text}")
+    return sanitize_line(f"{name_source(topic_issues[0])}{topic_issues[0].problem.text}")
 
 
-def _name_source(issue: Issue) -> str:
+def name_source(issue: Issue) -> str:
     """Return the prefix with the node that has found a problem, unless that node has no part in it."""
     return "" if issue.problem.code in (*NODE_DOWN_CODES, *site_health.CODES) else f"{issue.node}: "
 
@@ -150,7 +150,7 @@ def _describe_resolved_topic(topic: str, view: ClusterView, previous_texts: Mapp
 
 def _format_issue_lines(issue: Issue) -> list[str]:
     return [
-        sanitize_line(f"- {_name_source(issue)}{issue.problem.text} (since {_format_local_time(issue.problem.since)})"),
+        sanitize_line(f"- {name_source(issue)}{issue.problem.text} (since {_format_local_time(issue.problem.since)})"),
         f"  {sanitize_line(issue.problem.help)}",
     ]
 

@@ -16,7 +16,7 @@ from webha_node.monitor.alerts.events import (
     collect_issues,
     merge_marks,
 )
-from webha_node.monitor.alerts.message import Message, compose_message, sanitize_line
+from webha_node.monitor.alerts.message import Message, compose_message, name_source, sanitize_line
 from webha_node.monitor.alerts.outbox import Outbox
 from webha_node.monitor.alerts.peers import ReportExchange
 from webha_node.monitor.state import Problem
@@ -131,7 +131,7 @@ class Notifier:
                 self.channels.names,
             )
         for issue in collect_issues(view):
-            self._problem_texts[issue.matter] = sanitize_line(f"{issue.node}: {issue.problem.text}")
+            self._problem_texts[issue.matter] = sanitize_line(name_source(issue) + issue.problem.text)
         return view
 
     def _is_site_served_by_others(self) -> bool:

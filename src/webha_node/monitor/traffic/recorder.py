@@ -2,7 +2,7 @@
 
 import time
 from collections import defaultdict
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from functools import partial
 from pathlib import Path
 from statistics import fmean
@@ -26,7 +26,7 @@ _PARSERS = {
     PHP_SLOW_LOG: php_logs.count_traces,
 }
 _CRON_UNIT = "webha-cron.service"
-_DISK_PROBES, _CRON_SHARE = 3, 0.1
+_DISK_PROBES, _CRON_SHARE, _IDLE_CRON_SECONDS = 3, 0.1, 0.002
 
 
 class Recorder:
@@ -36,7 +36,9 @@ class Recorder:
         self._node, self._follower = node, follower.LogFollower(store.SPOOL_DIR / "positions.json")
         self._disk = DiskProbe(("/var/lib/mysql", f"{brick}/.glusterfs"))
         self._tallies: dict[tuple[str, int], Tally] = defaultdict(Tally)
-        self._recorded_at, self._cpu_times = time.time(), cpu_use.read_cpu_times()
+        self._started_at = self._recorded_at = time.time()
+        self._cpu_times = cpu_use.read_cpu_times()
+        self._cron_read_at: dict[str, float] = {}
         self._releases: dict[str, Path] = {}
 
     def _find_tally(self, site: str, at: float) -> Tally:
@@ -47,16 +49,16 @@ class Recorder:
         """Store what has happened since the last call. Raises OSError."""
         files.ensure_readable_directory(store.SPOOL_DIR.parent)
         store.SPOOL_DIR.mkdir(mode=0o700, exist_ok=True)
-        since, self._recorded_at = self._recorded_at, time.time()
+        self._recorded_at = time.time()
+        former, self._cpu_times = self._cpu_times, cpu_use.read_cpu_times()
+        used = cpu_use.subtract_readings(self._cpu_times, former)
         for site in sites:
             self._read_web_logs(site)
-            if is_vip_local(site.vip):
-                unit = f"--unit={get_site_path(_CRON_UNIT, site.root)}"
-                journal = read_journal(unit, f"--since=@{since:.6f}", f"--until=@{self._recorded_at:.6f}")
-                php_logs.count_cron_jobs(journal, partial(self._find_tally, site.name))
+            if used.get(cpu_use.name_cron_consumer(site.name), 0) > _IDLE_CRON_SECONDS:
+                self._read_cron_journal(site)
             self._note_update(site)
         self._read_query_log(sites)
-        self._note_load(sites)
+        self._note_load(sites, used)
         self._store_tallies()
         store.drop_excess_records()
 
@@ -68,6 +70,13 @@ class Recorder:
                 if index % 10 == 0:  # a long backlog must not fill the memory
                     self._store_tallies()
             follower.rotate_if_large(log, "apache2")
+
+    def _read_cron_journal(self, site: Site) -> None:
+        if is_vip_local(site.vip):
+            since, self._cron_read_at[site.name] = self._cron_read_at.get(site.name, self._started_at), time.time()
+            period = f"--since=@{since:.6f}", f"--until=@{self._cron_read_at[site.name]:.6f}"
+            journal = read_journal(f"--unit={get_site_path(_CRON_UNIT, site.root)}", *period)
+            php_logs.count_cron_jobs(journal, partial(self._find_tally, site.name))
 
     def _read_query_log(self, sites: Sequence[Site]) -> None:
         names = {site.user: site.name for site in sites}
@@ -83,10 +92,8 @@ class Recorder:
             self._find_tally(site.name, self._recorded_at - 1).add(Subject.UPDATES, release.name)
         self._releases[site.name] = release
 
-    def _note_load(self, sites: Sequence[Site]) -> None:
+    def _note_load(self, sites: Sequence[Site], used: Mapping[str, float]) -> None:
         """Add a slow disk for every site, and the use of the CPUs for those that may have felt it."""
-        former, self._cpu_times = self._cpu_times, cpu_use.read_cpu_times()
-        used = cpu_use.subtract_readings(self._cpu_times, former)
         capacity = used.get(cpu_use.CAPACITY, 0)
         write_seconds = fmean(self._disk.probe_once() for _ in range(_DISK_PROBES))
         for site in sites:

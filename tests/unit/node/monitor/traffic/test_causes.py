@@ -182,3 +182,9 @@ def test_site_is_no_longer_broken_once_enough_pages_have_worked(recording):
     add_ordinary_traffic(recording, 100)
     add_failures(recording)
     assert not are_pages_failing(recording.read_records())
+
+
+def test_one_new_error_does_not_revive_earlier_failures(recording):
+    add_failures(recording)
+    recording.add_requests([format_request(START + 170, status=500)])
+    assert not are_pages_failing(recording.read_records())
