@@ -64,7 +64,8 @@ def test_status_reports_an_expiring_mismatched_or_missing_site_certificate():
 def test_status_html_report_shows_the_same_problem_as_the_screen_and_needs_an_existing_directory(tmp_path):
     page = tmp_path / "status.html"
     answers = status_on_nodoha2("firewall", in_force=("", 1))
-    screen = refused("tasks/status.py", answers, suite=CONVERGED, backups=False, html=str(page))
+    programs = {"node.pyz traffic": "[]"}
+    screen = refused("tasks/status.py", answers, suite=CONVERGED, programs=programs, backups=False, html=str(page))
     phrase = "somebody changed the firewall&#x27;s rules"
     assert phrase.replace("&#x27;", "'") in screen
     assert phrase in page.read_text()
