@@ -9,6 +9,7 @@ import time
 from itertools import batched
 from pathlib import Path
 from statistics import median
+from typing import Any
 
 from tests.faults.comparison import run_benchmark
 from tests.faults.report import describe_machine, print_result
@@ -70,13 +71,12 @@ print(json.dumps([[turn[port] for port in {PORTS}] for turn in turns]))
 """
 
 
-def measure_report(node: str, requests: int, hours: int) -> dict[str, float]:
+def measure_report(node: str, requests: int, hours: int) -> dict[str, Any]:
     """Record made-up requests in a folder of their own, and time the node's report of them."""
 
-    def run_python(code: str) -> dict[str, float]:
-        return json.loads(
-            on(node, shlex.join(("python3", "-c", _PRELUDE + code, str(requests), str(3600 * hours))), timeout=900)
-        )
+    def run_python(code: str) -> dict[str, Any]:
+        command = shlex.join(("python3", "-c", _PRELUDE + code, str(requests), str(3600 * hours)))
+        return dict(json.loads(on(node, command, timeout=900)))
 
     on(node, f"mkdir -p {FOLDER}/spool {FOLDER}/.webha-state")
     try:
@@ -89,7 +89,7 @@ def measure_report(node: str, requests: int, hours: int) -> dict[str, float]:
 
 def build_twins(configuration: str) -> str:
     """Return two copies of the first site's virtual host. The second logs only Apache's combined format."""
-    host = re.search(r"(?s)<VirtualHost \*:80>.*?</VirtualHost>\n", configuration)[0]
+    host = re.findall(r"(?s)<VirtualHost \*:80>.*?</VirtualHost>\n", configuration)[0]
     plain = re.sub(r"(CustomLog \S+) .*", r"\1 combined", re.sub(r".*WEBHA_ROUTE .*\n", "", host))
     return "".join(
         f"Listen {port}\n" + text.replace("*:80>", f"*:{port}>").replace("-80(", f"-{port}(")
@@ -97,7 +97,7 @@ def build_twins(configuration: str) -> str:
     )
 
 
-def compare_throughput(node: str, times: int, *, is_cached: bool) -> dict[str, object]:
+def compare_throughput(node: str, times: int, *, is_cached: bool) -> dict[str, Any]:
     twins = build_twins(on(node, "cat /etc/apache2/sites-enabled/webha.conf") + "\n")
     on(node, f"printf %s {shlex.quote(twins)} > {TWINS}; systemctl reload apache2")
     cookie, batch = ("_ga=1", 100) if is_cached else ("_ga=1; uncached=1", 1)

@@ -85,6 +85,11 @@ def test_report_names_the_slow_plugin_the_outside_host_and_a_fatal_error_after_o
     assert "hunter2" not in json.dumps(report)
 
 
+def test_empty_page_is_not_cached_so_each_visit_counts_as_an_error(site, recording):
+    assert site.warm(site.add_page("exit;")).headers["X-Cache-Reason"] == "empty"
+    assert read_report(site, recording)["errors"] == 4
+
+
 def test_slow_query_is_read_from_mariadbs_log_without_its_values(site):
     log = Path(sql.SOCKET_PATH).with_name("slow.log")
     settings = "".join(f"SET GLOBAL {name} = {value}; " for name, value in SLOW_LOG_VARIABLES.items())
