@@ -137,7 +137,9 @@ class ClusterFolder:
             raise LabError(f"{path} describes no Drupal or WordPress site")
 
     def start(self, *arguments: str) -> Command:
-        return Command(self.path, self._program, *arguments, *(() if arguments[0] == "points" else ("-y", "-v")))
+        return Command(
+            self.path, self._program, *arguments, *(() if arguments[0] in ("points", "traffic") else ("-y", "-v"))
+        )
 
     def run(self, *arguments: str) -> None:
         """Run a command, and raise LabError if it fails."""
