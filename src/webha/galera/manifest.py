@@ -51,7 +51,7 @@ MARIADB = Component(
         RUNNING_CONF_DIGEST_PATH,
         LOADED_KEYS_DIGEST_PATH,
     ),
-    stop=f"systemctl stop mariadb.service || :; {RECORD_PURGE_SCRIPT}",
+    stop=f"systemctl stop mariadb.service || :; rm -f {QUERY_LOG}*; {RECORD_PURGE_SCRIPT}",
     folders=("/etc/mysql", MARIADB_DROP_IN.rpartition("/")[0], "/var/log/mysql"),
 )
 PORTS = (
