@@ -23,11 +23,12 @@ from webha_node.site.tools import DATABASE_PASSWORD_PATH, WP_CLI_DIR
 from webha_node.site.transfer.mirror import DIGEST_DIR
 from webha_node.site.updates.script import get_script_path
 from webha_node.site.web_server import SERVED_RELEASE_FILE
+from webha_node.system import sites
 from webha_node.system.progress import COMMAND_PROGRESS_FILE, SERVICE_PROGRESS_FILE
 from webha_node.system.sites import CONFIG_DIR, add_label
 from webha_node.upkeep.drain import DRAIN_PID_FILE
 
-CRON_SERVICE, CRON_TIMER = processes.CRON_SERVICE, "webha-cron.timer"
+CRON_SERVICE, CRON_TIMER = sites.CRON_SERVICE, "webha-cron.timer"
 MAIL_SERVICE, MAIL_TIMER = "webha-mail.service", "webha-mail.timer"
 TWIG_CACHE = processes.TEMPLATE_CACHE
 RESTORING_MARKER = str(RESTORE_PID_FILE)  # exists while this node restores a database

@@ -13,7 +13,7 @@ from webha_node.system import files, sites
 from webha_node.system.hints import format_console_command, format_logs_command
 
 CODES = ("site-errors", "cron-failing")
-CRON_UNIT_PATH = Path("/etc/systemd/system/webha-cron.service")
+CRON_UNIT_PATH = Path("/etc/systemd/system", sites.CRON_SERVICE)
 MIN_CRON_FAILURES = 2
 LOOKBACK_SECONDS, LASTING_SECONDS, MAX_PAUSE_SECONDS = 240, 2 * SLOT_SECONDS, 3 * SLOT_SECONDS
 MIN_PAGES, MIN_FAILURES, MIN_FAILED_SHARE = 20, 3, 0.05

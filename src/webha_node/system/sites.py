@@ -12,6 +12,7 @@ AnyPath = TypeVar("AnyPath", str, Path)
 MOUNT_CACHE_SECONDS = 1.5  # a node's mount may show a file this long after another node has replaced it
 FIRST_SITE = "main"
 FURTHER_SITES_DIR = ".webha-further"  # at the top of the volume
+CRON_SERVICE = "webha-cron.service"  # labelled for a further site
 CONFIG_DIR = Path("/etc/webha/sites")  # one directory per site
 
 

@@ -45,7 +45,7 @@ class Kind(StrEnum):
 
 
 class Blame(NamedTuple):
-    """What a cause did in one minute."""
+    """The requests that one cause affected in one minute, and its harm."""
 
     kind: Kind
     name: str

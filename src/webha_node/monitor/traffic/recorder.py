@@ -14,7 +14,7 @@ from webha_node.monitor.traffic.tally import SLOT_SECONDS, Subject, Tally
 from webha_node.site.model import Site
 from webha_node.site.webroot import get_document_root
 from webha_node.system import files
-from webha_node.system.sites import get_site_path
+from webha_node.system.sites import CRON_SERVICE, get_site_path
 from webha_node.system.vip import is_vip_local
 
 APACHE_LOG_DIR = Path("/var/log/apache2")
@@ -25,7 +25,6 @@ _PARSERS = {
     "error.log": php_logs.count_errors,
     PHP_SLOW_LOG: php_logs.count_traces,
 }
-_CRON_UNIT = "webha-cron.service"
 _DISK_PROBES, _CRON_SHARE, _IDLE_CRON_SECONDS = 3, 0.1, 0.002
 
 
@@ -75,7 +74,7 @@ class Recorder:
         if is_vip_local(site.vip):
             since, self._cron_read_at[site.name] = self._cron_read_at.get(site.name, self._started_at), time.time()
             period = f"--since=@{since:.6f}", f"--until=@{self._cron_read_at[site.name]:.6f}"
-            journal = read_journal(f"--unit={get_site_path(_CRON_UNIT, site.root)}", *period)
+            journal = read_journal(f"--unit={get_site_path(CRON_SERVICE, site.root)}", *period)
             php_logs.count_cron_jobs(journal, partial(self._find_tally, site.name))
 
     def _read_query_log(self, sites: Sequence[Site]) -> None:

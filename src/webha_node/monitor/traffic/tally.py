@@ -14,7 +14,7 @@ PAGE_RESULTS = (HIT, MISS, BYPASS, OVERLOADED)
 
 
 class Subject(StrEnum):
-    """What an entry counts. The names are stored."""
+    """A table of a tally. The names are stored."""
 
     RESULTS = "results"  # all requests, by how they were answered
     STATUSES = "statuses"  # all requests, by the first digit of the status

@@ -19,7 +19,6 @@ from webha_node.web.account import Account, find_account
 
 KEPT_DIR = Path("/var/lib/webha/cleaned")
 TEMPLATE_CACHE = "/var/cache/webha-twig"  # labelled like the site's account
-CRON_SERVICE = "webha-cron.service"
 _SPOOL_DIR, _LINGER_DIR = Path("/var/spool/cron"), Path("/var/lib/systemd/linger")
 _TIMEOUT_SECONDS = 60
 
@@ -56,7 +55,7 @@ def stop_site(application: Application, label: str) -> None:
     _keep_settings(root, kept)
     with (kept / "processes.txt").open("a", encoding="utf-8") as listing:
         listing.write(run("ps", "-U", account.user, "-wwo", "pid,ppid,lstart,args", seconds=_TIMEOUT_SECONDS).stdout)
-    run("systemctl", "stop", "--no-block", sites.get_site_path(CRON_SERVICE, root))
+    run("systemctl", "stop", "--no-block", sites.get_site_path(sites.CRON_SERVICE, root))
     _remove_jobs(account, kept)
     _kill_processes(account)
     empty_folder(Path(sites.add_label(TEMPLATE_CACHE, account.label)))
