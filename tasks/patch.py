@@ -14,20 +14,18 @@ Options:
     --data same_branch=True          keep the core on its installed branch, such as 7.0
     --data keep_going=True           if an update cannot be downloaded, apply the others and exit with 1
     --data staging=NAME              update and check this staging site first
+    --data discard=True              discard what was changed in that staging site's wp-admin
     --data check_pages=False         keep the release even if a page that worked before now fails
 """
 
-from dataclasses import replace
-
-from pyinfra.context import host
+from functools import partial
 
 from webha.deployment import run as deployment
-from webha.patch.operations import assert_same_release, store_updates
-from webha.patch.plan import plan_patch, select_sites
+from webha.patch.plan import download_updates, plan_patch, select_sites
 from webha.patch.selection import Selection
 from webha.replace.absence import tolerate_absent_nodes
 from webha.run import context
-from webha.site import preflight, update_commands
+from webha.site import edits, preflight
 from webha.steps import site_update
 
 tolerate_absent_nodes()
@@ -40,19 +38,9 @@ if context.is_cluster_node():
     selection = context.call_or_abort(Selection.parse, options)
 
     preflight.require_same_application(live)
+    edits.require_no_edits(sites[0])
 
-    if context.is_first_node() and (plan := context.call_or_abort(plan_patch, live, selection)):
-        assert_same_release(name="Patch: no other update meanwhile", plan=plan)
-
-        for data in host.loop(sites):  # type: ignore[no-untyped-call]
-            step = data.site.name_step("Patch")
-            commands = replace(update_commands.read_update_commands(data), dumps_database=True)
-
-            site_update.unpack_and_activate(
-                step, data, names, plan.release, commands, title="release active and pages checked"
-            )
-
-            if data is live:
-                store_updates(name=f"{step}: updates in site_source", plan=plan)
-
-            site_update.run_after_commands_and_prune(step, data, names, commands)
+    if context.is_first_node() and (
+        plan := context.call_or_abort(plan_patch, live, partial(download_updates, selection))
+    ):
+        site_update.apply_patch("Patch", sites, names, plan)

@@ -46,9 +46,11 @@ if context.is_cluster_node():
     data = context.get_settings()
     context.call_or_abort(decisions.require_backup_target, data.repository)
     names = context.list_run_names()
-    context.get_run().restored_site = requested_site = context.get_site_option()
+    requested_site = context.get_site_option()
     if data.has_several_sites:
-        preflight.require_clear_restore(data, requested_site, is_partial=bool(selection.keys() - {"until"}))
+        is_partial = bool(selection.keys() - {"until"})
+        requested_site = preflight.require_clear_restore(data, requested_site, is_partial=is_partial)
+    context.get_run().restored_site = requested_site
     if context.is_first_node():
         restore_plan.plan_restore(data, requested_site, options)
 

@@ -7,6 +7,7 @@ Options:
     --data site=NAME            the site, if there are several
     --data downgrade=True       accept older versions of the core, plugins, modules or themes
     --data force=True           keep the volume's sites/ or wp-config.local.php, although the code changes them
+    --data discard=True         discard what was changed in a staging site's wp-admin and not promoted
     --data check_pages=False    keep the release even if a page that worked before now fails
     --data revert=NAME,NAME     confirm going back to settings that another folder has replaced
 """

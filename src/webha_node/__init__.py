@@ -22,6 +22,7 @@ PROGRAMS = {
     "join-check": "webha_node.failover.join_check",
     "departure": "webha_node.failover.departure",
     "docroot-keeper": "webha_node.site.docroot_service",
+    "editor": "webha_node.site.editing.program",
     "galera-keeper": "webha_node.galera.keeper",
     "guard": "webha_node.failover.guard",
     "handover": "webha_node.failover.handover",

@@ -156,6 +156,7 @@ class ActivateRelease(SiteRequest, verb="update"):
     check_paths: Sequence[str] = ()  # the pages that must still work
     allows_downgrade: bool = False  # the release may have older versions of the core or of extensions
     keeps_shared_files: bool = False  # it may change files that stay on the volume, without effect
+    discards_edits: bool = False  # it may replace changes from wp-admin that are not promoted
 
 
 class RunAfterCommands(SiteRequest, verb="after"):
@@ -259,6 +260,19 @@ class DownloadUpdates(SiteRequest, verb="download-updates"):
     with_code: bool = False  # also pack the running release
 
 
+class PackEdits(SiteRequest, verb="pack-edits"):
+    """Pack what was changed in a staging site's wp-admin, and print the directory with the result."""
+
+    live: str  # the site that is to get the changes
+    with_code: bool = False  # also pack that site's running release
+
+
+class ForgetEdits(SiteRequest, verb="forget-edits"):
+    """Record that the changes from wp-admin which the site ``live`` has too are promoted."""
+
+    live: str
+
+
 class CompareSettings(SiteRequest, verb="compare-settings"):
     """Print the names of the owner's settings files that are the same in another site."""
 
@@ -321,6 +335,26 @@ class CopyData(CopyRequest, verb="data"):
     saved_point: str = ""  # the restore point that an interrupted attempt has saved
     save_first: bool = False  # save the site as a restore point
     must_save: bool = False  # refuse the copy if that fails
+    discards_edits: bool = False  # it may replace changes from wp-admin that are not promoted
+    point: str = ""  # copy this restore point of the source, with its release, instead of the running site
+    until: str = ""  # roll that point's database forward to this time
+
+
+class ExportPoint(OneSiteRequest, verb="export-point"):
+    """Pack the code, database and uploads of a restore point, and print their directory."""
+
+    program = "copy"
+    point: str
+    until: str
+
+
+class UndeletePosts(OneSiteRequest, verb="undelete"):
+    """Add posts from the staging site ``source``, and describe them. Without ``posts``, describe all missing ones."""
+
+    program = "copy"
+    source: str
+    posts: Sequence[int]
+    is_dry: bool = False
 
 
 class ListUploads(OneSiteRequest, verb="list-uploads"):

@@ -4,6 +4,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from webha.apache import limits, manifest, page_cache, quiet
+from webha.apache.editor import Editor
 from webha.apache.site_php import build_site_php
 from webha.ground import render
 from webha.ground.manifest import get_drop_in_path
@@ -19,7 +20,7 @@ from webha_node.monitor import notices
 from webha_node.monitor.traffic.recorder import APACHE_LOG_DIR, PHP_SLOW_LOG
 from webha_node.monitor.traffic.tally import SLOW_SECONDS
 from webha_node.monitor.watch.checks import get_overload_marker
-from webha_node.site import state_folders
+from webha_node.site import layout, state_folders
 from webha_node.site.apps import DRUPAL
 from webha_node.site.webroot import get_document_root
 from webha_node.web.account import Account
@@ -57,6 +58,8 @@ def _collect_ini_values(data: Settings) -> dict[str, Any]:
         php, state_dir = build_site_php(data), f"{site.root}/{state_folders.STATE_DIR}"
         required_paths: tuple[str, ...] = (php.prepend_script, php.publish_script, php.runtime_dir, state_dir)
         required_paths += (*get_notices_files(site.name), str(notices.NOTICES_DIR))
+        if site.is_editable:
+            required_paths += (Editor(site.name).script, str(layout.get_working_copy_stamp(site.root)))
         if store := page_cache.build_page_store(data):
             required_paths += (store.folder, store.stall_marker, *store.pid_files, *store.settings_files)
         values["open_basedir"] = ":".join((str(values["open_basedir"]), *required_paths))
@@ -89,6 +92,7 @@ def render_prepend_script(data: Settings, sizes: Sizes) -> File:
         header_rule_pattern=page_cache.HEADER_RULE_PATTERN,
         stall_socket=str(stall_probe.SOCKET_PATH),
         stall_microseconds=round(stall_probe.STALL_SECONDS * 1e6),
+        editor=Editor(data.site_name).script if data.site.is_editable else None,
         shared=f"{get_document_root(data.site.root)}/{data.site.app.shared}",
     )
     return File(php.prepend_script, text)

@@ -107,6 +107,7 @@ def render_server_configuration(data: Settings, sizes: Sizes) -> dict[str, str]:
         download_pattern=private_files.build_download_pattern(data.site_downloads),
         source_markers=f"{webroot}/{php_sources.LINK_NAME}",
         installer_users=data.site.get_path(manifest.INSTALLER_HTPASSWD_PATH),
+        is_editable=data.site.is_editable,  # after an update in wp-admin, WordPress needs its upgrader
         installed=data.site.is_installer_closed,
     )
     if data.site.further_name:

@@ -222,9 +222,7 @@ def restore_backup(
 
     def save_and_restore() -> None:
         if request.until and binlog:
-            warnings = run_in_parallel({name: partial(_try_save_binlogs, name, all_nodes) for name in volumes})
-            for warning in filter(None, warnings.values()):
-                add_final_note(warning)
+            _save_all_binlogs(volumes, all_nodes)
         try:
             output = call_with_progress(all_nodes, _find_active_node(volumes), request)
         except CommandError as error:
@@ -303,6 +301,21 @@ def run_restore_drill(target: str | None, nodes: Iterable[str], where: Site) -> 
             add_final_note(where.message_prefix + line)
 
     yield from run_or_refuse(run_drill_and_report)
+
+
+@operation()
+def save_binlogs(nodes: Iterable[str]) -> Commands:
+    """Make each node save its current binary logs, and only warn if one cannot. Run this on one node only.
+
+    + nodes: names of all nodes in the cluster
+    """
+    yield from run_or_refuse(partial(_save_all_binlogs, nodes, NodeRunner()))
+
+
+def _save_all_binlogs(nodes: Iterable[str], all_nodes: NodeRunner) -> None:
+    warnings = run_in_parallel({name: partial(_try_save_binlogs, name, all_nodes) for name in nodes})
+    for warning in filter(None, warnings.values()):
+        add_final_note(warning)
 
 
 def _try_save_binlogs(node: str, all_nodes: NodeRunner) -> str:

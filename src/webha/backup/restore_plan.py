@@ -77,13 +77,42 @@ def announce_restore(site: Site, request: Restore, target: str | None, cluster: 
     restores_all = not any(request.selection.values()) and context.get_site_option() in (None, ALL_SITES)
     if restores_all and (note := listing.describe_unknown_sites(repository.points, context.get_settings().by_site)):
         add_final_note(note)
-    candidates = selection.list_candidates(repository.points, site.name, cluster, request.point)
-    point = selection.select_restore_point(candidates, request.point, repository.until or math.inf)
+    point = _select_point(repository, site, request, cluster)
     newer = [other for other in repository.points if other.site == site.name and other.timestamp > point.timestamp]
     for line in describe_plan(request, point, newer, cluster, time.time()):
         logger.info("%s%s", site.message_prefix, line)
     chosen[site.name, request] = point.id
     return point.id
+
+
+def choose_point_to_open(data: Settings) -> str:
+    """Show and return the site's restore point that the options of a copy or an export name, or "" if they name none.
+
+    With ``until``, this may be ``latest``, because the node may need an older point that the logs reach.
+    """
+    if not (data.point or data.until) or not context.is_first_node():
+        return ""
+    context.call_or_abort(decisions.require_backup_target, data.repository)
+    request = Restore(point=data.point or selection.LATEST, until=data.until or "")
+    try:
+        restore.validate_request(request)
+        point = _select_point(
+            host.get_fact(RepositoryListing, until=request.until), data.site, request, data.cluster_name
+        )
+    except BackupRefusedError as error:
+        raise RunRefusedError(f"nothing was changed: {error}") from error
+    rolled = f", rolled forward to {request.until}" if request.until else ""
+    logger.info(
+        "%s", f"This opens the {listing.describe_restore_point(point, data.cluster_name, time.time())}{rolled}."
+    )
+    return request.point if request.until else point.id
+
+
+def _select_point(repository: Any, site: Site, request: Restore, cluster: str) -> RestorePoint:
+    if repository is None or not repository.target:
+        raise BackupRefusedError(f"the restore points cannot be listed: run {TaskHint('status')}")
+    candidates = selection.list_candidates(repository.points, site.name, cluster, request.point)
+    return selection.select_restore_point(candidates, request.point, repository.until or math.inf)
 
 
 def describe_plan(

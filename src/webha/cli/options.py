@@ -114,7 +114,7 @@ def _validate_option(_context: click.Context, parameter: click.Parameter, value:
 
 
 def _validate_single_value(context: click.Context, parameter: click.Parameter, values: tuple[str, ...]) -> Any:
-    if parameter.metavar == "NAME,NAME" and values:
+    if parameter.metavar in ("NAME,NAME", "ID,ID") and values:
         values = (",".join(values),)
     if len(set(values)) > 1:
         raise click.BadParameter("it takes only one value: run the command once for each")

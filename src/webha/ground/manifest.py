@@ -15,6 +15,7 @@ UNIT_DIR = "/etc/systemd/system"
 RUNTIME_DIR = "/run/webha"  # holds each daemon's start-up digest and its last message
 SCRATCH_DIR = "/var/tmp"  # noqa: S108  # only for names from mktemp
 UPLOAD_DIR = f"{RUNTIME_DIR}/uploads"  # a link to a directory in SCRATCH_DIR that only root can enter
+EDITOR_UNIT_PREFIX = "webha-editor-"  # the name of an editable site follows
 
 
 @dataclass(frozen=True)

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterable
 
+from webha.apache.editor import Editor
 from webha.apache.php_packages import list_removable_packages
 from webha.apache.quiet import OutboundBlock
 from webha.apache.site_files import build_site_part
@@ -67,6 +68,7 @@ def list_site_parts(name: str) -> list[tuple[str, Component]]:
         ("backup", backup.build_site_part(name)),
         ("drupal", site.build_cron_part(name)),
         ("drupal", site.build_scripts_part(name)),
+        ("apache", Editor(name).part),
     ]
     own_parts = [
         ("apache", build_cache_part(name)),

@@ -20,6 +20,7 @@ from webha.ground import shell
 from webha.ground.base64_stream import Base64Lines
 from webha.ground.conversions import to_tuple
 from webha.ground.manifest import (
+    EDITOR_UNIT_PREFIX,
     NODE_ARCHIVE,
     NODE_VALUES_FILE,
     PROGRAM_DIR,
@@ -324,7 +325,7 @@ def remove_obsolete_programs(known: Iterable[str]) -> Commands:
     """
     installed = read_or_refuse(ManagedPrograms, f"cannot read {PROGRAM_DIR} and {UNIT_DIR}: run 'ls -l' on both there")
     # The files of single sites are removed with their site.
-    current_paths = {*to_tuple(known), *(path for path in installed if re.search(r"@\w", path))}
+    current_paths = {*to_tuple(known), *(path for path in installed if re.search(rf"@\w|/{EDITOR_UNIT_PREFIX}", path))}
     units = [
         path.rpartition("/")[2] for path in installed if path.startswith(f"{UNIT_DIR}/") and path not in current_paths
     ]

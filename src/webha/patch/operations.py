@@ -6,10 +6,13 @@ from webha.ground import shell
 from webha.machine.operations import Commands
 from webha.patch.plan import PatchPlan
 from webha.run.fact_cache import operation
-from webha.run.remote import run_or_refuse
+from webha.run.remote import build_program_call, run_or_refuse
 from webha.run.summary import add_final_note
 from webha.run.undo import add_update_undo_note
+from webha.settings.configured_site import ConfiguredSite
+from webha.site.edits import list_edits
 from webha.site.facts import SiteReleases
+from webha_node.protocol import ForgetEdits
 
 
 @operation()
@@ -43,3 +46,16 @@ def store_updates(plan: PatchPlan) -> Commands:
             add_update_undo_note(site.name, volume.before, has_changed_database=volume.schema)
 
     yield from run_or_refuse(store_and_report)
+
+
+@operation()
+def record_promotion(staging: ConfiguredSite, live: ConfiguredSite) -> Commands:
+    """Record which changes from the staging site's wp-admin are live. Run this on one node only.
+
+    + staging: the site on which they were made
+    + live: the site that has got them
+    """
+    if list_edits(staging):
+        yield build_program_call(ForgetEdits(live.name), staging.root)
+    else:
+        host.noop("all changes are recorded as live")

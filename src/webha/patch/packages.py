@@ -3,20 +3,22 @@
 import re
 import shutil
 import tarfile
+from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path, PurePosixPath
 from tempfile import TemporaryDirectory
+from typing import ClassVar
 
 from webha.formats.errors import ReleaseError
 from webha.site.source.wordpress_org import download_package
-from webha.site.source.wp_content import read_extension_header, read_extension_version
-from webha_node.site.apps import WORDPRESS
+from webha.site.source.wp_content import create_scratch_folder, read_extension_header, read_extension_version
+from webha_node.site.components import WORDPRESS_CORE_ENTRY, Checksums, list_differences
+from webha_node.site.editing.working_copy import UNSAVED_NAME
 from webha_node.system.files import compute_sha256
 
 NAME_PATTERN = re.compile(r"\w[\w.+-]{0,99}", re.ASCII)
 MAX_UNPACKED_BYTES = 4 << 30
 _STAGE_RANKS = {"dev": -4, "alpha": -3, "a": -3, "beta": -2, "b": -2, "rc": -1, "pl": 2, "p": 2}  # a number has 1
-_CORE_ENTRY = re.compile(rf"(?!wp-config\.)({WORDPRESS.entry_points})|wp-admin|wp-includes|readme\.html|license\.txt")
 
 
 @dataclass(frozen=True)
@@ -63,7 +65,7 @@ class Package:
             return self._map_translation(folder)
         if self.kind != "core":
             return {f"wp-content/{self.kind}s/{self.name}": folder}
-        return {path.name: path for path in sorted(folder.iterdir()) if _CORE_ENTRY.fullmatch(path.name)}
+        return {path.name: path for path in sorted(folder.iterdir()) if WORDPRESS_CORE_ENTRY.fullmatch(path.name)}
 
     def _map_translation(self, folder: Path) -> dict[str, Path]:
         target, prefix = f"wp-content/languages/{self.kind}s", re.escape(f"{self.name}-")
@@ -76,10 +78,34 @@ class Package:
         return {f"{target}/{path.name}": path for path in sorted(folder.iterdir())}
 
 
-def unpack_from_node(archive: Path, folder: Path, *, is_release: bool = False) -> None:
+@dataclass(frozen=True)
+class Edit(Package):
+    """A change from a staging site's wp-admin. ``name`` describes it, and a path that the change lacks is removed."""
+
+    docroot: str = ""
+    paths: Sequence[str] = ()  # below the docroot
+
+    FOLDER_NAME: ClassVar = "edits"  # all edits share one tree
+
+    def __post_init__(self) -> None:
+        """Accept any name. The paths are from the node's own lists, in which the site chooses only file names."""
+
+    def __str__(self) -> str:
+        return self.name
+
+    @property
+    def folder_name(self) -> str:
+        return self.FOLDER_NAME
+
+    def map_paths(self, folder: Path) -> dict[str, Path]:
+        return {path: folder / self.docroot / path for path in self.paths}
+
+
+def unpack_from_node(archive: Path, folder: Path, *, is_release: bool = False, has_programs: bool = False) -> None:
     """Unpack plain files and folders below ``folder``, and raise ReleaseError for anything else.
 
-    A release's links to the shared settings, uploads and writable folders are left out instead.
+    A release's links to the shared settings, uploads and writable folders are left out instead. Files stay
+    executable only in a release, or with ``has_programs``.
     """
     total_bytes = 0
     folder.mkdir(parents=True)
@@ -98,7 +124,7 @@ def unpack_from_node(archive: Path, folder: Path, *, is_release: bool = False) -
                 (folder / path).parent.mkdir(parents=True, exist_ok=True)
                 with (folder / path).open("wb") as file:
                     shutil.copyfileobj(content, file)
-                if is_release and member.mode & 0o100:
+                if (is_release or has_programs) and member.mode & 0o100:
                     (folder / path).chmod(0o755)
 
 
@@ -107,14 +133,30 @@ def hash_files(path: Path) -> dict[str, str]:
     return {str(file.relative_to(path)): compute_sha256(file) for file in (path, *path.rglob("*")) if file.is_file()}
 
 
+def list_unpublished_files(package: Package, files: Checksums, server: str) -> list[str] | None:
+    """Return the names in which ``files`` differ from wordpress.org's, or None if it lacks the package.
+
+    Files that wp-admin does not save may be missing, and so may the core's wp-content. Raises PackageError.
+    """
+    original = create_scratch_folder() / "original"
+    try:
+        if not any(download_package(f"{server.rstrip('/')}/{path}", original) for path in package.url_paths):
+            return None
+        return [
+            name
+            for name in list_differences(hash_files(original), files)
+            if name in files or not (UNSAVED_NAME.fullmatch(Path(name).name) or name.startswith("wp-content/"))
+        ]
+    finally:
+        shutil.rmtree(original.parent)
+
+
 def describe_doubt(package: Package, folder: Path, server: str) -> str:
     """Return why the files in ``folder`` may not be the publisher's, or an empty string. Raises ReleaseError."""
-    with TemporaryDirectory(dir=folder.parent) as scratch:
-        original = Path(scratch, "original")
-        if not any(download_package(f"{server.rstrip('/')}/{path}", original) for path in package.url_paths):
-            return "wordpress.org does not publish it"
-        differences = hash_files(original).items() ^ hash_files(folder).items()
-    return f"its file {min(differences)[0]!r} DIFFERS from wordpress.org's" if differences else ""
+    differing = list_unpublished_files(package, hash_files(folder), server)
+    if differing is None:
+        return "wordpress.org does not publish it"
+    return f"its file {differing[0]!r} DIFFERS from wordpress.org's" if differing else ""
 
 
 def read_title_and_author(folder: Path, kind: str) -> tuple[str, str]:

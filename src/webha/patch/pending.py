@@ -6,7 +6,7 @@ from dataclasses import asdict, dataclass, field
 from pathlib import Path
 
 from webha.ground.atomic_file import write_atomically
-from webha.patch.packages import Package
+from webha.patch.packages import Edit, Package
 
 _FILE_NAME = "pending.json"
 
@@ -26,7 +26,8 @@ class PendingPatch:
         """Return the stored patch, or an empty one."""
         try:
             fields = json.loads((folder / _FILE_NAME).read_text(encoding="utf-8"))
-            return cls(**fields | {"folder": folder, "packages": [Package(**entry) for entry in fields["packages"]]})
+            packages = [(Edit if "paths" in entry else Package)(**entry) for entry in fields["packages"]]
+            return cls(**fields | {"folder": folder, "packages": packages})
         except OSError, ValueError, KeyError, TypeError:
             return cls(folder)
 

@@ -3,6 +3,7 @@
 import json
 import re
 import tarfile
+from collections.abc import Callable
 from dataclasses import dataclass
 from hashlib import sha256
 from pathlib import Path
@@ -25,7 +26,7 @@ from webha.run.outcome import fail_after_run
 from webha.run.remote import CommandError, NodeRefusedError, NodeRunner
 from webha.run.summary import add_final_note
 from webha.settings.schema import Settings
-from webha.site.deploy_plan import read_running_version
+from webha.site.deploy_plan import read_running_version, require_runnable_code
 from webha.site.facts import SiteReleases
 from webha.site.release_decisions import NO_ACTIVE_NODE_MESSAGE
 from webha.site.source import own_code, wp_content
@@ -33,7 +34,7 @@ from webha.site.source.git import lock_until_exit
 from webha.site.source.requested import RequestedRelease, resolve_release
 from webha.site.state import ReleaseState
 from webha.site.transfer.large_files import download_files
-from webha_node.protocol import DownloadUpdates
+from webha_node.protocol import DownloadUpdates, PackEdits
 from webha_node.site.apps import WORDPRESS
 from webha_node.site.file_list import read_list
 from webha_node.site.updates import downloads
@@ -72,8 +73,11 @@ def select_sites(data: Settings, staging: object) -> list[Settings]:
     return [copies[str(staging)], data]
 
 
-def plan_patch(data: Settings, selection: Selection) -> PatchPlan | None:
-    """Return the plan, or None if there is nothing to apply. Raises ReleaseError or PyinfraError."""
+def plan_patch(data: Settings, collect: Callable[[str, FolderSource, PendingPatch], None]) -> PatchPlan | None:
+    """Return the plan, or None if there is nothing to apply. Raises ReleaseError or PyinfraError.
+
+    ``collect`` gets the active node and the source, and fills the patch.
+    """
     site = data.site
     volumes = survey.query_all_nodes(SiteReleases(), root=site.root, vip=site.vip)
     active = {name: volume for name, volume in volumes.items() if volume and volume.holds and volume.running}
@@ -86,11 +90,12 @@ def plan_patch(data: Settings, selection: Selection) -> PatchPlan | None:
         if patch.release:
             logger.info("%s", f"Finishing the interrupted update of {', '.join(map(str, patch.packages))}.")
         else:
-            _download_updates(node, source, patch, selection)
+            collect(node, source, patch)
         if not patch.packages:
             patch.discard()
             return None
         release = resolve_release(source.build_release(patch))
+        require_runnable_code(release.release, data)  # or the next update would refuse the source
         if patch.release not in ("", release.name):
             raise ReleaseError("site_source has changed since an update was interrupted: undo that, and run this again")
         patch.release = release.name
@@ -124,23 +129,30 @@ def _open_source(data: Settings, patch: PendingPatch, volume: ReleaseState) -> F
     return FolderSource(own_code.locate_site_folder(folder, site), data, version)
 
 
-def _download_updates(node: str, source: FolderSource, patch: PendingPatch, selection: Selection) -> None:
+def download_updates(selection: Selection, node: str, source: FolderSource, patch: PendingPatch) -> None:
     """Fill ``patch`` with the packages that the active node downloads and this machine accepts."""
     data, needs_code = source.data, isinstance(source, NewSource)
     logger.info("%s", f"{node} is asking the publishers for updates.")
-    folder = _fetch_from_node(node, data.site.root, DownloadUpdates(vars(selection), needs_code))
+    has_options = any(value for option, value in vars(selection).items() if option not in _GENERAL_OPTIONS)
+    advice = "" if has_options else f". {OptionHint('skip', 'NAME')} leaves an update out"
+    folder = fetch_from_node(node, data.site.root, DownloadUpdates(vars(selection), needs_code), advice)
     review = Review.parse(json.loads((folder / downloads.RESULT_FILE).read_text(encoding="utf-8")), selection)
     if review.packages:
         unpack_from_node(folder / downloads.PACKAGES_FILE, patch.folder)
-        if needs_code:
-            unpack_from_node(folder / downloads.CODE_FILE, source.folder, is_release=True)
-        source.require_deployed(read_list(folder / downloads.LIST_FILE))
+        open_running_code(folder, source)
         complete = wp_content.add_wordpress(source.folder, data, source.running_version)
         has_fixed_core = complete != source.folder and bool(data.wordpress_archive)
         docroot = SourceTree.locate(complete).content.parent
         review.accept_packages(patch.folder, docroot, data.wordpress_downloads, has_fixed_core)
     patch.packages += review.accepted
     _report_review(review)
+
+
+def open_running_code(folder: Path, source: FolderSource) -> None:
+    """Make sure that ``source`` has the running code, which the node has described in ``folder``."""
+    if isinstance(source, NewSource):
+        unpack_from_node(folder / downloads.CODE_FILE, source.folder, is_release=True)
+    source.require_deployed(read_list(folder / downloads.LIST_FILE))
 
 
 def _report_review(review: Review) -> None:
@@ -153,7 +165,8 @@ def _report_review(review: Review) -> None:
         fail_after_run(f"{len(review.failures)} of the updates could not be applied, for the reasons above")
 
 
-def _fetch_from_node(node: str, root: str, request: DownloadUpdates) -> Path:
+def fetch_from_node(node: str, root: str, request: DownloadUpdates | PackEdits, advice: str = "") -> Path:
+    """Return a folder on this machine with the files that the request makes the node pack."""
     runner, folder = NodeRunner(root=root), wp_content.create_scratch_folder() / "node"
     names = [
         downloads.RESULT_FILE,
@@ -165,8 +178,6 @@ def _fetch_from_node(node: str, root: str, request: DownloadUpdates) -> Path:
         try:
             remote = runner.call_program(node, request).strip()
         except CommandError as error:
-            has_options = any(value for option, value in request.selection.items() if option not in _GENERAL_OPTIONS)
-            advice = "" if has_options else f". {OptionHint('skip', 'NAME')} leaves an update out"
             raise ReleaseError(f"{str(error).rstrip('.')}. Nothing was changed{advice}") from error
         except PyinfraError as error:
             if not isinstance(error, NodeRefusedError):  # a lost connection is a failure, not a refusal

@@ -4,27 +4,24 @@ Each builds the new release without touching the owner's files, and stores the u
 """
 
 import json
-import posixpath
 import re
 import shutil
-import stat
 import subprocess
 from dataclasses import replace
 from pathlib import Path
 
-from webha.formats.archive_reader import iter_members
 from webha.formats.errors import ReleaseError
-from webha.formats.site_locator import is_inside
 from webha.ground.cache_dir import CACHE_DIR
 from webha.patch.packages import hash_files
 from webha.patch.pending import PendingPatch
 from webha.patch.tree import SourceTree, is_composer_project, write_replacements
 from webha.settings.schema import Settings
+from webha.site import differences
 from webha.site.source import own_code, wp_content
-from webha.site.source.archive import Release, find_application_root
+from webha.site.source.archive import Release
 from webha.site.source.git import Checkout, build_environment
+from webha_node.site import components
 from webha_node.site.file_list import FileList
-from webha_node.site.layout import BUNDLED_SHARED_DIR
 from webha_node.system.hints import TaskHint
 
 SETTINGS_FILE = Path("group_data/all.py")
@@ -46,24 +43,15 @@ class FolderSource:
 
     def require_deployed(self, running: FileList) -> None:
         """Refuse if the folder differs from the running release, whose files are ``running``."""
-        site = self.data.site
         release = own_code.pack_site(self.folder, self.data, self.running_version)
-        contents = find_application_root(Path(release.archive), site.app)
-        members = zip(iter_members(contents.path), contents.paths, strict=True)
-        own = {name: member.digest for (member, _), name in members if name and member.kind == "file"}
-        deployed = {name: entry.content for name, entry in running.items() if stat.S_ISREG(entry.mode)}
-        shared = [
-            posixpath.normpath(posixpath.join(docroot, name))
-            for docroot in site.app.docroots
-            for name in (*site.app.links, *site.writable_folders, BUNDLED_SHARED_DIR)
-        ]
-        for name, _ in sorted(own.items() ^ deployed.items()):
-            if not any(is_inside(name, path) for path in shared):
-                raise ReleaseError(
-                    f"{self.folder} differs from the running release, for example in {name}. If that is your change, "
-                    f"first deploy it with {TaskHint('site')}. Otherwise, as after a rollback, put the running "
-                    "code back into the folder"
-                )
+        own, deployed = differences.read_local_code(release).checksums, components.list_checksums(running)
+        sides = (differences.omit_shared_files(files, self.data.site) for files in (own, deployed))
+        if names := components.list_differences(*sides):
+            raise ReleaseError(
+                f"{self.folder} differs from the running release, for example in {names[0]}. If that is your change, "
+                f"first deploy it with {TaskHint('site')}. Otherwise, as after a rollback, put the running "
+                "code back into the folder"
+            )
 
     def build_release(self, patch: PendingPatch) -> Release:
         tree = SourceTree.locate(self.folder)
@@ -82,7 +70,7 @@ class FolderSource:
             if hash_files(path) not in ({}, patch.checksums.get(str(path)), hash_files(new)):
                 raise ReleaseError(
                     f"the site has the updates, but {path} was edited meanwhile: move it out of site_source, and run "
-                    f"{TaskHint('patch')} again"
+                    "this again"
                 )
         write_replacements(replacements)
         return f"the updates are also in {self.folder}"
@@ -155,8 +143,10 @@ class GitSource(FolderSource):
         if not patch.commit:
             git = self.checkout.run_git
             replacements = SourceTree.locate(self.folder).map_replacements(patch.packages, patch.folder)
+            paths = [str(path) for path, new in replacements.items() if path.exists() or new.exists()]
             write_replacements(replacements)
-            git("add", "--force", "--all", "--", *map(str, replacements))
+            options = ["--pathspec-from-file=-", "--pathspec-file-nul"]
+            git("--literal-pathspecs", "add", "--force", "--all", *options, text="\0".join(paths))
             options = []
             if not git("config", "--default=", "user.email"):
                 options = ["-c", "user.name=webha patch", "-c", "user.email=webha@localhost"]

@@ -38,7 +38,10 @@ class SourceTree:
         return SourceTree(folder, folder / self.content.relative_to(self.root), self.has_core)
 
     def map_replacements(self, packages: Iterable[Package], folder: Path) -> dict[Path, Path]:
-        """Return the paths that the packages in ``folder`` replace, each with its new content. Raises ReleaseError."""
+        """Return the paths that the packages in ``folder`` replace, each with its new content.
+
+        If that content does not exist, the path is removed. Raises ReleaseError.
+        """
         replacements = {}
         for package in packages:
             if package.kind == "core" and not package.language and not self.has_core:
@@ -51,7 +54,19 @@ class SourceTree:
                 if path.resolve() != self.root.resolve() / path.relative_to(self.root) or (path / ".git").exists():
                     raise ReleaseError(f"{name} in site_source is a link or a git repository: update it by hand")
                 replacements[path] = new
-        return replacements
+        return replacements | ({} if self.has_core else self._map_omitted_bundles(replacements, folder))
+
+    def _map_omitted_bundles(self, replacements: dict[Path, Path], folder: Path) -> dict[Path, Path]:
+        """Return the new list of removed plugins and themes that WordPress's own zip file would bring back."""
+        omitted = before = wp_content.read_omitted_bundles(self.content)
+        for path, new in replacements.items():
+            if path.parent.name in ("plugins", "themes") and re.fullmatch(WORDPRESS.core, path.name):
+                name = f"{path.parent.name}/{path.name}"
+                omitted = omitted - {name} if new.exists() else omitted | {name}
+        if omitted == before:
+            return {}
+        (folder / wp_content.OMITTED_FILE).write_text("".join(f"{name}\n" for name in sorted(omitted)))
+        return {self.content / wp_content.OMITTED_FILE: folder / wp_content.OMITTED_FILE}
 
 
 def write_replacements(replacements: dict[Path, Path]) -> None:
@@ -62,11 +77,12 @@ def write_replacements(replacements: dict[Path, Path]) -> None:
         scratch.mkdir(parents=True)
         if new.is_dir():
             shutil.copytree(new, scratch / "new")
-        else:
+        elif new.exists():
             shutil.copy(new, scratch / "new")
         if path.exists():
             path.rename(scratch / "old")
-        (scratch / "new").rename(path)
+        if new.exists():
+            (scratch / "new").rename(path)
         shutil.rmtree(scratch)
 
 

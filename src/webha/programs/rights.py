@@ -75,6 +75,8 @@ _PROGRAM_RIGHTS = {
         calls=("@mount",),
         shared=True,
     ),
+    # Works in the site's working copy with the site's IDs, and may have to switch this node to another release.
+    "editor": UnitRights(("CAP_CHOWN", "CAP_DAC_OVERRIDE", "CAP_KILL", "CAP_SETGID", "CAP_SETUID"), ("AF_UNIX",)),
     "galera-keeper": UnitRights(
         ("CAP_CHOWN", "CAP_DAC_OVERRIDE", "CAP_FOWNER", "CAP_KILL", "CAP_SETGID", "CAP_SETUID"),
         reads=(_MYSQL_CONFIG_DIR,),

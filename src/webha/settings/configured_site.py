@@ -54,6 +54,7 @@ class ConfiguredSite(Site):
     label: str  # the name in messages and hints; empty for a cluster's only site
     staging_of: str | None
     staging_allow: Sequence[str]
+    is_editable: bool = False  # wp-admin may change its code
     php_version: str | None = None  # None for Debian's
     is_quiet: bool = False  # it runs no cron and reaches no other server, as a staging site or with site_quiet
 

@@ -43,12 +43,17 @@ def _find_site_conflicts(settings: Settings) -> list[str]:
 
 def _find_staging_conflicts(settings: Settings) -> list[str]:
     if settings.staging_of is None:
-        return ["staging_allow is set, but staging_of is not: set both or neither"] if settings.staging_allow else []
+        keys = [key for key in ("staging_allow", "staging_editable") if getattr(settings, key)]
+        return [f"{key} is set, but staging_of is not: set both or neither" for key in keys]
     originals = {site.name: site for site in settings.sites if site.staging_of is None}
     if settings.staging_of not in originals:
         return [f"staging_of is {settings.staging_of!r}: name a site that is not staging ({', '.join(originals)})"]
     if originals[settings.staging_of].app is not settings.site.app:
         return [f"app differs from that of {settings.staging_of}: remove it here"]
+    if settings.staging_editable and settings.app != "wordpress":
+        return [f"staging_editable is for app = 'wordpress', not {settings.app!r}: remove it"]
+    if settings.staging_editable and settings.render_on_all_nodes:
+        return ["staging_editable changes the code on the active node only: remove render_on_all_nodes here"]
     return []
 
 

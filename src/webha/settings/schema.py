@@ -38,6 +38,7 @@ from webha_node.web.account import Account
 _FIRST_UID, _UID_COUNT = 50000, 10000  # the end of the range that Debian leaves to ordinary users
 _CRON_MINUTES = {"wordpress": 1, "drupal": 15, "php": 15}  # WordPress's scheduled posts and actions wait for cron
 _PAGE_CACHE_SECONDS = 5
+_WORDPRESS_HOSTS = ("wordpress.org", "api.wordpress.org", "downloads.wordpress.org", "downloads.w.org")
 
 
 class TaskOptions:
@@ -143,6 +144,11 @@ class Settings(TaskOptions, SiteSettings, ServiceSettings, MachineSettings, Stag
         return len(self.by_site) > 1
 
     @property
+    def has_several_live_sites(self) -> bool:
+        """True if a command needs a site's name. Otherwise it means the first site, and the others are staging."""
+        return sum(settings.staging_of is None for settings in self.by_site.values()) > 1
+
+    @property
     def cached_sites(self) -> list[Settings]:
         """The settings of the sites that have an object cache."""
         return [settings for settings in self.by_site.values() if settings.object_cache]
@@ -169,8 +175,10 @@ class Settings(TaskOptions, SiteSettings, ServiceSettings, MachineSettings, Stag
 
     def select_sites(self, requested: object, *, allow_all: bool = False) -> list[Settings]:
         """Return the settings of the site that the option ``site`` names. Raises ValueError rather than guess."""
-        if (allow_all and requested == further_sites.ALL_SITES) or (requested is None and len(self.by_site) == 1):
+        if allow_all and requested == further_sites.ALL_SITES:
             return list(self.by_site.values())
+        if requested is None and not self.has_several_live_sites:
+            return [self.by_site[FIRST_SITE]]
         if isinstance(requested, str) and requested in self.by_site:
             return [self.by_site[requested]]
         choices = ", ".join((*self.by_site, *[further_sites.ALL_SITES] * allow_all))
@@ -231,7 +239,8 @@ class Settings(TaskOptions, SiteSettings, ServiceSettings, MachineSettings, Stag
             label=self.site_name if self.has_several_sites else "",
             uid=self.site_uid or _FIRST_UID + crc32(self.site_name.encode()) % _UID_COUNT,
             staging_of=self.staging_of,
-            staging_allow=self.staging_allow,
+            staging_allow=(*self.staging_allow, *(_WORDPRESS_HOSTS if self.staging_editable else ())),
+            is_editable=self.staging_editable,
             php_version=self.php_version,
             is_quiet=self.site_quiet or self.staging_of is not None,
         )

@@ -15,7 +15,8 @@ from webha.run.node_progress import call_with_progress
 from webha.run.remote import CommandError, NodeRefusedError, NodeRunner, needs_action, run_or_refuse
 from webha.run.summary import add_closing_note, add_final_note
 from webha.run.undo import add_undo_note
-from webha.site import copy_decisions, staging_notes
+from webha.settings.configured_site import ConfiguredSite
+from webha.site import copy_decisions, differences, staging_notes
 from webha.site.facts import SiteReleases, read_releases
 from webha.site.operations import apply_release_change, read_site_state
 from webha.site.release_decisions import decide_activation
@@ -32,12 +33,13 @@ from webha_node.system.hints import TaskHint
 
 
 def _plan_copy(
-    origin: Site, target: Site, nodes: Iterable[str]
+    origin: Site, target: Site, nodes: Iterable[str], *, is_from_point: bool = False
 ) -> tuple[dict[str, ReleaseState], protocol.CopyRelease]:
     """Return the target's releases on each node, and the request that copies the origin's. Raises RefusedError."""
     volumes = read_releases(target, nodes)
     origin_volume = host.get_fact(SiteReleases, root=origin.root, vip=origin.vip)
-    needs_action(copy_decisions.decide_copy(origin.name, origin_volume, read_site_state(origin), volumes))
+    state = read_site_state(origin)
+    needs_action(copy_decisions.decide_copy(origin.name, origin_volume, state, volumes, is_from_point=is_from_point))
     return volumes, protocol.CopyRelease(origin.name, origin_volume.running)
 
 
@@ -47,7 +49,14 @@ def _find_node(volumes: Mapping[str, ReleaseState], *, is_active: bool) -> str:
 
 @operation()
 def copy_site(
-    origin: Site, target: Site, nodes: Iterable[str], commands: UpdateCommands, *, save_first: bool
+    origin: Site,
+    target: Site,
+    nodes: Iterable[str],
+    commands: UpdateCommands,
+    *,
+    save_first: bool,
+    point: str = "",
+    until: str = "",
 ) -> Commands:
     """Replace a site's code, database and uploads by a consistent copy of another's. Run this on one node only.
 
@@ -58,23 +67,28 @@ def copy_site(
     + nodes: names of all nodes in the cluster
     + commands: the target's URL, and the path of wp-cli
     + save_first: whether to create a restore point of the target first; a staging site is copied even if that fails
+    + point: copy this restore point of ``origin``, or ``latest``, instead of the running site
+    + until: roll that point's database forward to this time
     """
-    volumes, request = _plan_copy(origin, target, nodes)
+    volumes, request = _plan_copy(origin, target, nodes, is_from_point=bool(point))
     active_node, all_nodes = _find_node(volumes, is_active=True), NodeRunner(root=target.root)
     state, is_staging = read_site_state(target), staging_notes.get_original(target) is not None
     is_empty = is_staging and state is not None and state.has_lost_tables
     confirm = "" if is_staging else context.get_settings().cluster_name
-    command = TaskHint("copy_site", origin=origin.name, to=target.name, confirm=confirm).line
+    command = TaskHint("copy_site", origin=origin.name, to=target.name, point=point, until=until, confirm=confirm).line
 
     def copy_on_nodes() -> None:
         earlier = _read_saved_point(all_nodes, active_node, target) if state and state.replacement else ""
-        release = _copy_release(all_nodes, volumes, request)
+        release = "" if point else _copy_release(all_nodes, volumes, request)
         if release.endswith(LOCAL_SUFFIX):
             all_nodes.call_program_on_all(volumes, protocol.FetchRelease(release))
         data_request = protocol.CopyData(
             *(request.source, request.release, release, commands.url, commands.wp_cli, command, earlier),
             save_first=save_first and not is_empty,
             must_save=not is_staging,
+            discards_edits=commands.discards_edits,
+            point=point,
+            until=until,
         )
         try:
             output = call_with_progress(all_nodes, active_node, data_request)
@@ -88,7 +102,8 @@ def copy_site(
         _report_copy(output, target)
         # A staging site asks for a password, so even a self-signed certificate is better than plain HTTP.
         url = commands.url if context.get_settings().https == "off" else commands.url.replace("http:", "https:", 1)
-        add_final_note(f"{target.name} is a copy of {origin.name}, with the release {release}: {url}")
+        detail = "as it was then" if point else f"with the release {release}"
+        add_final_note(f"{target.name} is a copy of {origin.name}, {detail}: {url}")
         add_final_note(f"Keys that are stored in the database, such as payment keys, are now those of {origin.name}.")
         staging_notes.report_identical_settings(target, origin.name, all_nodes)
         if SAVED_PREFIX not in output and not is_empty:
@@ -122,6 +137,14 @@ def _report_copy(output: str, target: Site) -> None:
             add_undo_note("the copy", "restore", target.name, {"point": point})
         else:
             add_final_note(line)
+
+
+def announce_release(origin: Site, target: ConfiguredSite) -> None:
+    """Show how the origin's release differs from the target's."""
+    volumes = [host.get_fact(SiteReleases, root=site.root, vip=site.vip) for site in (origin, target)]
+    new, old = (volume and volume.running for volume in volumes)
+    if new and old and new != old:
+        differences.announce_update(target, old, differences.read_stored_code(origin.root, new))
 
 
 @operation()

@@ -3,6 +3,7 @@
 from collections.abc import Collection, Mapping
 
 from webha.ground.verdict import Action, Verdict, refuse
+from webha.settings.configured_site import ConfiguredSite
 from webha.settings.schema import Settings
 from webha.settings.types import SITE_NAME_VALIDATOR
 from webha.site.release_decisions import NO_ACTIVE_NODE_MESSAGE
@@ -19,7 +20,8 @@ def select_origin_and_target(data: Settings) -> tuple[Settings, Settings]:
             raise ValueError(f"there is no site {name!r}: name two of {', '.join(data.by_site)} (further_sites)")
     origin, target = data.by_site[data.origin], data.by_site[data.to]
     if origin is target:
-        raise ValueError(f"{data.to} cannot be copied to itself: name two different sites")
+        advice = f". To return it to a restore point, run {TaskHint('restore')}" if data.point or data.until else ""
+        raise ValueError(f"{data.to} cannot be copied to itself: name two different sites{advice}")
     if origin.site.app is not target.site.app:
         raise ValueError(
             f"{data.origin} is a {origin.site.app.title} site, but {data.to} is a {target.site.app.title} site: "
@@ -45,20 +47,55 @@ def validate_overwrite(target: Settings) -> None:
         )
 
 
+def validate_promoted_edits(origin: ConfiguredSite, target: ConfiguredSite) -> None:
+    """Raise ValueError unless the changes from a site's wp-admin can go to ``target`` and its source."""
+    if origin.staging_of != target.name:
+        raise ValueError(
+            f"the code of {origin.name} was changed in wp-admin, and such changes go only to the site in its "
+            f"staging_of. To give {target.name} that code and the data, run "
+            f"{TaskHint('copy_site', origin=origin.name, to=target.name)}"
+        )
+
+
+def validate_no_choice(origin: ConfiguredSite, names: Collection[str]) -> None:
+    if names:
+        raise ValueError(
+            f"nothing was changed in the wp-admin of {origin.name}, so its whole release is promoted: leave out the "
+            "options only, skip and overwrite"
+        )
+
+
+def validate_copied_edits(origin: ConfiguredSite, target: ConfiguredSite, edits: Collection[str]) -> None:
+    """Raise ValueError if a live site would get code that its source lacks."""
+    if edits and not target.staging_of:
+        raise ValueError(
+            f"what was changed in the wp-admin of {origin.name} is not in site_source, so the next update would remove "
+            f"it again: first run {TaskHint('promote', origin=origin.name, to=origin.staging_of or target.name)}"
+        )
+
+
 def decide_copy(
-    origin: str, volume: ReleaseState | None, site: SiteState | None, targets: Mapping[str, ReleaseState | None]
+    origin: str,
+    volume: ReleaseState | None,
+    site: SiteState | None,
+    targets: Mapping[str, ReleaseState | None],
+    *,
+    is_from_point: bool = False,
 ) -> Verdict:
-    """Decide whether the site ``origin`` can be copied now. ``targets`` are the target's releases on each node."""
+    """Decide whether the site ``origin`` can be copied now. ``targets`` are the target's releases on each node.
+
+    A restore point can be copied even if its site is damaged.
+    """
     known = [target for target in targets.values() if target is not None]
     if volume is None or site is None or site.tables is None or len(known) < len(targets):
         return refuse(f"cannot read the volume or the database on all nodes: run {TaskHint('status')}")
     if sum(target.holds for target in known) != 1:
         return refuse(NO_ACTIVE_NODE_MESSAGE)
-    if volume.running is None or known[0].running is None:
+    if known[0].running is None or (volume.running is None and not is_from_point):
         return refuse(f"both sites must be deployed first: run {TaskHint('deploy')}")
-    if site.replacement:
+    if site.replacement and not is_from_point:
         return refuse(f"site {origin}: {site.interruption}")
-    if site.importing or not site.is_installed or volume.unfinished:
+    if (site.importing or not site.is_installed or volume.unfinished) and not is_from_point:
         return refuse(f"{origin} is empty, or a change to it was interrupted: see {TaskHint('status')}")
     return Verdict(Action.CHANGE, "asked for")
 

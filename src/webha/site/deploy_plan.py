@@ -8,6 +8,7 @@ from pathlib import Path
 from secrets import token_urlsafe
 from typing import Any
 
+from pyinfra import logger
 from pyinfra.context import host
 
 from webha.firewall.state import parse_networks
@@ -18,7 +19,7 @@ from webha.run.refusal import refuse_run
 from webha.secrets.credentials import find_secret, get_or_create_secret
 from webha.settings.configured_site import ConfiguredSite
 from webha.settings.schema import Settings
-from webha.site import settings_files
+from webha.site import differences, edits, settings_files
 from webha.site.decisions import build_trusted_host_patterns
 from webha.site.facts import AptCandidate, SiteInstallation, SiteReleases
 from webha.site.manifest import TWIG_CACHE, get_installer_path
@@ -82,18 +83,35 @@ def plan_update(data: Settings) -> RequestedRelease:
         release = context.call_or_abort(_build_git_release, data, volume)
     else:
         release = _choose_release(data, None)
-    return context.call_or_abort(_resolve_compatible_release, release, data)
+    requested = context.call_or_abort(_resolve_compatible_release, release, data)
+    if volume and volume.running and volume.running != requested.name:
+        edits.require_no_edits(data)
+        context.call_or_abort(_announce_update, site, volume, requested)
+    return requested
+
+
+def _announce_update(site: ConfiguredSite, volume: ReleaseState, requested: RequestedRelease) -> None:
+    """List what the update changes. The files of a download or of Debian's package are not known yet."""
+    release, running = requested.release, volume.running or ""
+    if requested.name in volume.placed:
+        differences.announce_update(site, running, differences.read_stored_code(site.root, requested.name))
+    elif release.is_url or release.package_version:
+        logger.info("%s", f"{site.message_prefix}This replaces the release {running} by {requested.name}.")
+    else:
+        code = differences.read_local_code(release)
+        differences.announce_update(site, running, code, keeps_extensions=differences.is_core_only(code, release))
 
 
 def _resolve_compatible_release(release: Release, data: Settings) -> RequestedRelease:
     """Resolve a release, and check a local archive against the node's PHP. A URL is checked after its download."""
     requested = resolve_release(release)
     if not (release.is_url or release.origin or release.package_version):
-        _require_runnable_code(release, data)
+        require_runnable_code(release, data)
     return requested
 
 
-def _require_runnable_code(release: Release, data: Settings) -> None:
+def require_runnable_code(release: Release, data: Settings) -> None:
+    """Raise ReleaseError if the nodes' PHP or Apache would run the code wrongly."""
     archive = Path(release.archive).expanduser()
     require_compatible_php(archive, release.app, context.get_debian_release(), data.php_version)
     code = find_application_root(archive, release.app)
@@ -116,7 +134,7 @@ def _build_git_release(data: Settings, volume: ReleaseState | None) -> Release |
     if volume and resolve_release(release).name in volume.placed:
         return release
     release = own_code.build_commit(checkout, origin, data, read_running_version(site))
-    _require_runnable_code(release, data)
+    require_runnable_code(release, data)
     return release
 
 
@@ -216,6 +234,11 @@ def build_installation_arguments(data: Settings, nodes: Iterable[Node], password
         "cache_socket": object_cache.get_socket_path(site.name) if data.object_cache else None,
         "site_label": site.label,
         "is_staging": site.staging_of is not None,
+        "is_editable": site.is_editable,
+        "promote_command": f"webha promote {site.name} {site.staging_of}",
+        "editable_hosts": [
+            other.hosts.split()[0] for other in data.sites if other.is_editable and other.staging_of == site.name
+        ],
         "is_quiet": site.is_quiet,
         "temporary": f"{site.root}/{TEMPORARY_DIR}",
         "server_name": data.server_name,

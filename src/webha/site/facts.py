@@ -34,7 +34,7 @@ from webha_node.site.file_list import PROGRAM_DIGEST_KEY
 from webha_node.site.journal import FILE_NAME, REASON_REQUESTED, UNFINISHED_PHASES, get_rollback_target
 from webha_node.site.layout import CURRENT_LINK, RELEASES_DIR
 from webha_node.site.model import Site
-from webha_node.site.release_store import UNDONE_SUFFIX
+from webha_node.site.release_store import EDITS_SUFFIX, UNDONE_SUFFIX
 from webha_node.site.state_folders import REPLACEMENT_MARKER
 from webha_node.site.transfer.importer import IMPORT_RECORD_FILE
 from webha_node.site.web_server import SERVED_RELEASE_FILE
@@ -259,6 +259,7 @@ class SiteReleases(Probe[ReleaseState]):
             ),
             dumped=_list_stems(filenames, ".sql.gz"),
             undone=_list_stems(filenames, UNDONE_SUFFIX),
+            edited=_list_stems(filenames, EDITS_SUFFIX),
             before=get_rollback_target(journal) or None,
             returned=journal.get("phase") in ("done", "returned") and journal.get("why") == REASON_REQUESTED,
             commands_due=journal.get("phase") not in UNFINISHED_PHASES and bool(journal.get("commands_due")),

@@ -8,6 +8,7 @@ from typing import Any
 
 from webha.gluster.manifest import DOCROOT_MOUNT, KEEPER_SERVICE
 from webha.ground.manifest import PROGRAM_DIR, SCRATCH_DIR, UPLOAD_DIR, Component
+from webha_node.backup import opened_point
 from webha_node.backup.gate import GATE_LOCK_FILE, INSIDE_LOCK_FILE
 from webha_node.site import mode
 from webha_node.site.application import RESTORE_PID_FILE
@@ -23,6 +24,7 @@ from webha_node.site.tools import DATABASE_PASSWORD_PATH, WP_CLI_DIR
 from webha_node.site.transfer.mirror import DIGEST_DIR
 from webha_node.site.updates.script import get_script_path
 from webha_node.site.web_server import SERVED_RELEASE_FILE
+from webha_node.site_copy import posts
 from webha_node.system import sites
 from webha_node.system.progress import COMMAND_PROGRESS_FILE, SERVICE_PROGRESS_FILE
 from webha_node.system.sites import CONFIG_DIR, add_label
@@ -48,16 +50,20 @@ def get_cron_script_path(app: App) -> str:
 
 
 # The scripts of all applications, because the cluster may have run a different one before.
-APP_SCRIPT_PATHS = tuple(
-    path
-    for app in APPS.values()
-    if app.program and not app.variant_of
-    for path in (get_installer_path(app), get_cron_script_path(app), get_script_path(app), app.program)
+APP_SCRIPT_PATHS = (
+    posts.SCRIPT,
+    *(
+        path
+        for app in APPS.values()
+        if app.program and not app.variant_of
+        for path in (get_installer_path(app), get_cron_script_path(app), get_script_path(app), app.program)
+    ),
 )
 SCRIPTS = Component(
     "cron and scripts",
     files=(
         *APP_SCRIPT_PATHS,
+        str(opened_point.LOCAL_DIR),
         TWIG_CACHE,
         RESTORING_MARKER,
         *LOCK_FILES,

@@ -1,10 +1,8 @@
 """Operations that unpack, activate, roll back and prune the site's releases."""
 
-import base64
 import json
 from collections.abc import Iterable, Mapping
 from functools import partial
-from pathlib import Path
 from typing import Any
 
 from pyinfra.api.exceptions import PyinfraError
@@ -32,6 +30,7 @@ from webha.run.summary import add_final_note
 from webha.run.undo import add_undo_note, add_update_undo_note
 from webha.site import staging_notes
 from webha.site.decisions import decide_unpack
+from webha.site.differences import fetch_file_list
 from webha.site.facts import SiteInstallation, SiteReleases, read_releases
 from webha.site.release_decisions import (
     NO_ACTIVE_NODE_MESSAGE,
@@ -55,9 +54,7 @@ from webha.site.state import ReleaseState, SiteState
 from webha_node import protocol
 from webha_node.site.application import UpdateCommands
 from webha_node.site.apps import APPS
-from webha_node.site.file_list import FileList, decode_list
-from webha_node.site.layout import LOCAL_SUFFIX, LayoutError
-from webha_node.site.local_releases import get_list_path
+from webha_node.site.layout import LOCAL_SUFFIX
 from webha_node.site.model import Site
 from webha_node.site.page_checks import NOTE_PREFIX
 from webha_node.system.hints import TaskHint
@@ -123,7 +120,7 @@ def unpack_release(
     yield shell.build_command("true")  # keeps the download below out of the change detection phase
     try:
         upload = prepare_upload(
-            wanted, base, _fetch_file_list(where.root, base, all_nodes) if all_nodes else {}, debian, php_version
+            wanted, base, fetch_file_list(where.root, base, all_nodes) if all_nodes else {}, debian, php_version
         )
     except ReleaseError as error:
         raise shell.RefusedError(str(error)) from error
@@ -136,15 +133,6 @@ def unpack_release(
     if upload.is_temporary:
         upload.path.unlink(missing_ok=True)
     yield _build_unpack_command(wanted.name, remote_path, upload.metadata, where.root, upload.base)
-
-
-def _fetch_file_list(root: str, release: str, all_nodes: NodeRunner) -> FileList:
-    """Return the files of a release on the volume. There are none if it has no readable list."""
-    command = shell.build_script('[ ! -e "$1" ] || base64 -w 65536 "$1"', str(get_list_path(Path(root), release)))
-    try:
-        return decode_list(base64.b64decode(all_nodes.run(host.name, command, all_nodes.timeout_seconds)))
-    except LayoutError, PyinfraError:
-        return {}
 
 
 @operation()

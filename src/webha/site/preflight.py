@@ -62,8 +62,8 @@ def require_importable_dump(data: Settings, checksum: str) -> None:
         raise PyinfraError(data.site.message_prefix + verdict.reason)
 
 
-def require_clear_restore(data: Settings, requested: object, *, is_partial: bool) -> None:
-    """Stop a restore on a cluster with further sites unless it is clear which sites are meant.
+def require_clear_restore(data: Settings, requested: object, *, is_partial: bool) -> object:
+    """Return what the option ``site`` means on a cluster with further sites, or stop a restore if that is unclear.
 
     Bare machines get all sites. ``is_partial`` is true if the options name something that belongs to one site.
     """
@@ -81,6 +81,8 @@ def require_clear_restore(data: Settings, requested: object, *, is_partial: bool
         )
     if is_partial or not is_bare:
         context.call_or_abort(partial(data.select_sites, allow_all=not is_partial), requested)
+        return requested or FIRST_SITE
+    return requested
 
 
 def _name_site(data: Settings, problems: list[str]) -> list[str]:

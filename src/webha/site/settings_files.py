@@ -29,6 +29,7 @@ from webha_node.site.mode import get_quiet_marker
 from webha_node.site.state_folders import CRON_FAILURES_FILE, REPLACEMENT_MARKER, TEMPORARY_DIR
 from webha_node.site.tools import DATABASE_PASSWORD_PATH
 from webha_node.site.updates import report, script
+from webha_node.site_copy import posts
 from webha_node.system.sites import add_label, get_site_name, get_site_path
 from webha_node.upkeep.drain import DRAIN_PID_FILE
 from webha_node.web import sandbox
@@ -72,6 +73,9 @@ def render_app_scripts(
             *render_update_script(app, root),
             File(cron_script, render.render(f"{app.family}/cron.php.j2", root=root, url=url, core=app.core_dir)),
         ]
+    if app.family == WORDPRESS.name:
+        text = render.render("wordpress/posts.php.j2", core=app.core_dir, prefix=script.RESULT_PREFIX)
+        files.append(File(get_site_path(posts.SCRIPT, root), text))
     if minutes is None:
         return files
     account = Account(get_site_name(root))
@@ -167,6 +171,8 @@ def _complete_variables(variables: Mapping[str, Any], root: str) -> dict[str, An
         "gates": gates,
         "page_store": str(add_label(page_store.FOLDER, get_site_name(root))),
         "is_staging": False,
+        "is_editable": False,
+        "editable_hosts": (),
         "is_quiet": False,
         "quiet_marker": str(get_quiet_marker(root)),
         "site_label": "",

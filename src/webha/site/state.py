@@ -124,6 +124,7 @@ class ReleaseState(JsonSerializable):
     same_program: tuple[str, ...] = ()  # releases that differ from the active one in static files at most
     same_schema: tuple[str, ...] = ()  # releases since which no update has changed the database
     undone: tuple[str, ...] = ()  # releases to which the last attempt to switch has failed
+    edited: tuple[str, ...] = ()  # releases that the site's wp-admin has saved
 
     @property
     def is_local_copy_missing(self) -> bool:

@@ -47,6 +47,7 @@ def read_update_commands(data: Settings) -> UpdateCommands:
         list_check_paths(data),
         data.downgrade or site.staging_of is not None,
         data.force or site.staging_of is not None,
+        data.discard,
     )
 
 

@@ -3,6 +3,7 @@
 from pyinfra.context import host
 
 from webha.apache import files, fpm, limits, manifest, php, quiet, site_services, staging
+from webha.apache.editor import Editor
 from webha.apache.operations import reload_apache
 from webha.apache.site_files import render_site_files, render_sites_slice
 from webha.apache.tier import Removals
@@ -98,6 +99,8 @@ def configure_site_php(data: Settings, sizes: Sizes, debian: int) -> None:
 
     _block_outbound_connections()
 
+    _start_editors()
+
     php_version.set_starting_versions(debian)
 
 
@@ -160,11 +163,13 @@ def activate_pending_changes(data: Settings) -> None:
 
 
 def remove_unused_blocks() -> None:
-    """Add the operations that let the sites call out again which are no longer staging or quiet."""
+    """Add the operations that remove the rules of sites which are no longer staging, editable or quiet."""
     for settings in context.iterate_sites():
         site, step = settings.site, settings.site.name_step("Apache")
         if site.further_name and not site.staging_of:
             remove_part(name=f"{step}: no staging rules", part=staging.build_staging_part(site.name))
+        if site.further_name and not site.is_editable:
+            remove_part(name=f"{step}: code is read-only", part=Editor(site.name).part)
         if site.staging_of:
             remove_part(name=f"{step}: no quiet mode", part=quiet.OutboundBlock(site.account).part)
 
@@ -192,3 +197,10 @@ def _block_outbound_connections() -> None:
     for settings in context.iterate_sites():
         step = settings.site.name_step("Apache")
         machine.unit(name=f"{step}: outbound block stays current", unit=quiet.get_block(settings.site).timer)
+
+
+def _start_editors() -> None:
+    for settings in context.iterate_sites():
+        if settings.site.is_editable:
+            editor, step = Editor(settings.site_name), settings.site.name_step("Apache")
+            machine.unit(name=f"{step}: wp-admin can save code", unit=editor.socket_unit)

@@ -1,9 +1,14 @@
 """The operations that an update, a patch, a promotion and a copy share. ``step`` begins their names."""
 
 from collections.abc import Sequence
+from dataclasses import replace
+
+from pyinfra.context import host
 
 from webha.ground.inventory import Node
 from webha.machine import operations as machine
+from webha.patch.operations import assert_same_release, store_updates
+from webha.patch.plan import PatchPlan
 from webha.programs.values import build_program_files
 from webha.run import context
 from webha.settings.schema import Settings
@@ -47,6 +52,22 @@ def unpack_and_activate(
         supply_wp_cli(step, data, nodes, site, release.name)
 
     operations.activate_release(name=f"{step}: {title}", wanted=release, nodes=nodes, where=site, commands=commands)
+
+
+def apply_patch(subject: str, sites: Sequence[Settings], nodes: list[str], plan: PatchPlan) -> None:
+    """Add the operations that switch each site to the plan's release. The last one's source gets the changes."""
+    assert_same_release(name=f"{subject}: no other update meanwhile", plan=plan)
+
+    for data in host.loop(sites):  # type: ignore[no-untyped-call]
+        step = data.site.name_step(subject)
+        commands = replace(update_commands.read_update_commands(data), dumps_database=True)
+
+        unpack_and_activate(step, data, nodes, plan.release, commands, title="release active and pages checked")
+
+        if data is sites[-1]:
+            store_updates(name=f"{step}: updates in site_source", plan=plan)
+
+        run_after_commands_and_prune(step, data, nodes, commands)
 
 
 def run_after_commands_and_prune(step: str, data: Settings, nodes: list[str], commands: UpdateCommands) -> None:

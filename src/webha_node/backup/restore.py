@@ -29,7 +29,7 @@ from webha_node.backup.repository import BEFORE_RESTORE_TAG, BackupError, Backup
 from webha_node.backup.staging import BACKUP_WORK_DIR, remove_abandoned_scratch, use_scratch_dir
 from webha_node.gluster import healing
 from webha_node.protocol import Restore
-from webha_node.site import apps, layout, own_settings, ownership, replacement, web_server, writable
+from webha_node.site import apps, components, layout, own_settings, ownership, replacement, web_server, writable
 from webha_node.site.application import Application
 from webha_node.site.program import create_writable_folders, lock_releases
 from webha_node.site.transfer import importer
@@ -117,8 +117,7 @@ def restore_from_repository(values: Values, request: Restore) -> None:
         repository.remove_stale_locks()
         remove_abandoned_scratch()
         with use_scratch_dir(RESTORE_DIR):
-            candidates = _list_candidates(values, request.point)
-            extracted = _extract_first_usable_point(request, candidates, partial(_extract_point, values.stage, request))
+            extracted = extract_point(values, request)
             ownership.adopt_files(extracted.files, extracted.backup_record.owner, root, extracted.app)
             notes = _choose_method(request, earlier_point)(values, request, extracted)
     point = extracted.point
@@ -127,6 +126,12 @@ def restore_from_repository(values: Values, request: Restore) -> None:
         print(f"that point's database and files are from different moments: {extracted.backup_record.why}")
     for note in notes:
         print(note)
+
+
+def extract_point(values: Values, request: Restore) -> ExtractedPoint:
+    """Choose the request's point, and extract what it needs into RESTORE_DIR. Raises BackupError."""
+    candidates = _list_candidates(values, request.point)
+    return _extract_first_usable_point(request, candidates, partial(_extract_point, values.stage, request))
 
 
 def require_restore_point(values: Values, until: str = "") -> None:
@@ -336,5 +341,5 @@ def _restore_part(values: Values, request: Restore, extracted: ExtractedPoint, e
 
 
 def _describe_changed_settings(former: dict[str, bytes], root: Path, app: apps.App) -> list[str]:
-    names = own_settings.list_differences(former, own_settings.read_shared_settings(root, app))
+    names = components.list_differences(former, own_settings.read_shared_settings(root, app))
     return [f"your settings in {', '.join(names)} are as they were at that point: check their keys"] if names else []

@@ -13,7 +13,7 @@ from webha_node.backup.repository import (
     RestorePoint,
     format_utc_time,
 )
-from webha_node.system.hints import OptionHint
+from webha_node.system.hints import OptionHint, TaskHint
 from webha_node.system.sites import FIRST_SITE
 
 LATEST = "latest"
@@ -31,8 +31,8 @@ def list_candidates(points: Sequence[RestorePoint], site: str, cluster: str, poi
     if named and all(point.site != site for point in named):
         raise BackupRefusedError(
             f"the restore point {point_id} belongs to the site {named[0].site}, and cannot be restored into {site}. "
-            f"webha points --site {site} lists the points that can. Do not restore {named[0].site} just to copy it: "
-            "that discards its newer data"
+            f"webha points --site {site} lists the points that can. To make {site} a copy of that point, run "
+            f"{TaskHint('copy_site', origin=named[0].site, to=site, point=point_id)}"
         )
     if not site_points:
         raise BackupRefusedError(_describe_missing_site(points, site))

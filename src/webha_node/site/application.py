@@ -77,6 +77,7 @@ class UpdateCommands:
     check_paths: Sequence[str] = ()
     allows_downgrade: bool = False
     keeps_shared_files: bool = False
+    discards_edits: bool = False
 
 
 @dataclass(frozen=True)
@@ -97,6 +98,10 @@ class Application:
         """Ask a release's code which database updates are pending and what prevents them."""
         result = self._run_update_script(release, "look")
         return DatabaseCheck([*result["updates"], *result["post"]], result["wrong"], result["closed"])
+
+    def list_active_extensions(self, release: str) -> object:
+        """Ask WordPress for the paths of its active plugins and themes in wp-content."""
+        return self._run_update_script(release, "look").get("active")
 
     def run_database_updates(self, release: str) -> None:
         """Run a release's pending database updates, as the application's own update page does.

@@ -110,6 +110,21 @@ def change_release(
     return finish_change(application, replace(entry, commands_due=bool(commands.after_commands)))
 
 
+def switch_without_checks(root: Path, old: str, new: str) -> None:
+    """Switch to a release whose code is already running, and record that for a rollback."""
+    schemas = _read_schemas(root, journal.read_entry(root))
+    get_dump_path(root, old).unlink(missing_ok=True)  # it is from an earlier time at which that release ran
+    layout.switch_release(root, new)
+    journal.write_entry(
+        root, Journal(old, new, "done", schema=False, closed=False, schemas=schemas | {new: schemas[old]})
+    )
+
+
+def is_unfinished(root: Path) -> bool:
+    entry = journal.read_entry(root)
+    return entry is not None and entry.is_unfinished
+
+
 def _read_schemas(root: Path, previous: Journal | None) -> dict[str, int]:
     """Return the schema numbers of the stored releases. The current one gets a number if it has none yet."""
     known = previous.schemas if previous else {}

@@ -34,7 +34,7 @@ def main(first_site: Site) -> None:
         path.unlink()
         site = select_site(first_site, request.site)
         release = layout.get_current_release(Path(site.root))
-        command = tools.build_command(site, release, request.words, request.url, request.wp_cli)
+        command = tools.build_command(site, release, request.words, request.url, request.wp_cli, may_edit=True)
         stdin = _relay_input_through_terminal() if request.prompts else None
         signal.signal(signal.SIGINT, lambda *_: None)  # Ctrl-C is for the tool
         os.umask(0o022)

@@ -61,6 +61,7 @@ def main(values: Values) -> None:
     for root in list_site_roots(values.root):
         try:
             web_server.follow_current_release(root)
+            local_releases.remove_unlisted_copies(root)  # no run does this after a change in wp-admin
         except (layout.LayoutError, OSError) as error:
             errors.append(f"cannot switch to the current release of {root}: {error}")
     if errors:

@@ -48,6 +48,11 @@ def get_local_dir(root: str | Path) -> Path:
     return get_site_path(LOCAL_RELEASES_DIR, root)
 
 
+def get_working_copy_stamp(root: str | Path) -> Path:
+    """Return the file that names the release from which an editable site's working copy was made."""
+    return get_site_path(Path("/run/webha/working-copy.release"), root)
+
+
 def detect_app(release_dir: Path) -> apps.App:
     """Return the application in a release's directory; raise LayoutError if there is none."""
     return detect_app_and_served_dir(release_dir)[0]

@@ -56,6 +56,12 @@ def get_list_path(root: Path, release: str) -> Path:
     return root / RELEASES_DIR / f"{release}{file_list.SUFFIX}"
 
 
+def read_entries(root: Path, release: str | None) -> FileList:
+    """Return the entries of a release that this node can read. One from before format 3 is read in full."""
+    entries = file_list.read_list(get_list_path(root, release or ""))
+    return entries or file_list.scan_directory(layout.get_code_dir(root, release), {})
+
+
 def is_on_local_disk(root: Path, release: str) -> bool:
     """Return True if the release is complete on the local disk and matches the one on the volume."""
     try:
@@ -189,6 +195,16 @@ def remove_local_copies(root: Path, releases: Iterable[str]) -> None:
                 Path(f"{layout.get_release_dir(root, release)}.json").unlink(missing_ok=True)
         _remove_incomplete_directories(root)
         former_releases.link_names(root)
+
+
+def remove_unlisted_copies(root: Path) -> None:
+    """Remove the releases from this node's disk that the volume no longer has."""
+    with lock_local_disk(root):  # a release that is being added is on the volume before this lock is free
+        names = [path.stem for path in layout.get_local_dir(root).glob(f"*{LOCAL_SUFFIX}.json")]
+        unlisted = set(names) & former_releases.read_names(root)
+        unlisted = {name for name in unlisted if not layout.get_metadata_path(root, name).exists()}
+    if unlisted:
+        remove_local_copies(root, unlisted)
 
 
 def remove_incomplete_archives(root: Path) -> None:

@@ -2,7 +2,7 @@
 
 import os
 import re
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable
 from pathlib import Path
 
 from webha_node.site import apps, layout
@@ -53,11 +53,6 @@ def _read_files(paths: Iterable[Path], folder: Path) -> dict[str, bytes]:
 def read_shared_settings(root: Path, app: apps.App) -> dict[str, bytes]:
     """Return the owner's settings files in a site's folder, or in a copy of it."""
     return _read_files(list_shared_files(root / app.shared, app), root)
-
-
-def list_differences(first: Mapping[str, object], second: Mapping[str, object]) -> list[str]:
-    """Return the names of the files that differ, or that only one side has."""
-    return sorted(name for name in {*first, *second} if first.get(name) != second.get(name))
 
 
 def list_identical_files(root: Path, other_root: Path) -> list[str]:

@@ -43,6 +43,7 @@ from webha_node.site import (
 )
 from webha_node.site.application import RESTORE_PID_FILE, Application, UpdateCommands
 from webha_node.site.cleaning import processes, sessions
+from webha_node.site.editing import promotion, record
 from webha_node.site.journal import REASON_REQUESTED, Journal
 from webha_node.site.model import Site, select_site
 from webha_node.site.transfer import exporter, importer
@@ -79,7 +80,7 @@ def main(first_site: Site) -> None:
 
 
 @contextmanager
-def lock_releases(root: Path) -> Generator[None]:
+def lock_releases(root: Path, seconds: float | None = None) -> Generator[None]:
     """Hold the cluster-wide lock for changing releases; raise ChangeError if waiting times out.
 
     The lock is released if the node that holds it dies.
@@ -87,7 +88,7 @@ def lock_releases(root: Path) -> Generator[None]:
     releases_dir = root / layout.RELEASES_DIR
     releases_dir.mkdir(mode=0o755, exist_ok=True)
     with open_lock_file(releases_dir / LOCK_FILE) as file:
-        if not wait_until(lambda: _try_lock(file), LOCK_TIMEOUT_SECONDS, 0.5):
+        if not wait_until(lambda: _try_lock(file), seconds or LOCK_TIMEOUT_SECONDS, 0.5):
             raise ChangeRefusedError(
                 "another run is still changing the site's release: look for the process 'node.pyz site' on the nodes"
             )
@@ -121,6 +122,8 @@ def activate_release(application: Application, release: str, before: str, **comm
     recover_interrupted_change(application)
     current, update = layout.get_current_release(application.root), UpdateCommands(**commands)
     if current != release:
+        if not update.discards_edits:
+            record.require_no_edits(application.root)
         if current and not update.allows_downgrade:
             _require_no_downgrade(application.root, current, release)
         if current and not update.keeps_shared_files:
@@ -373,6 +376,8 @@ LOCKED_ACTIONS: dict[type[protocol.SiteRequest], Callable[..., None]] = {
     protocol.RollBackRelease: roll_back_release,
     protocol.RemoveReleases: remove_releases,
     protocol.ImportFile: import_database_or_uploads,
+    protocol.PackEdits: promotion.pack_edits,
+    protocol.ForgetEdits: promotion.forget_promoted,
     protocol.EmptySessions: sessions.empty_sessions,
     protocol.ExportSite: export_site,
     protocol.RebuildCaches: rebuild_caches,

@@ -4,9 +4,10 @@ import os
 import re
 import shutil
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
+from functools import partial
 from pathlib import Path
 from stat import S_ISREG
 from tempfile import TemporaryDirectory
@@ -20,7 +21,10 @@ from webha_node.trees.copying import PARALLEL_WRITERS
 KEEP_DISCARDED_DAYS, _DISCARDED_PREFIX = 30, "discarded-"  # for the dump of the data that a rollback discards
 UNDONE_SUFFIX = ".undone"  # of an empty file that exists if the last update to a release has failed
 UNDONE_DUMP_SUFFIX = ".undone.sql.gz"  # of the dump from before a failed update to a release
+EDITS_SUFFIX = ".edits"  # see webha_node.site.editing.record
 COPY_KEY = "copy_of"  # in the metadata of a release that is an exact copy of another site's: that site's name
+
+Filler = Callable[[Path], file_list.FileList]  # returns the checksums that it knows
 
 
 def add_release(root: Path, archive: Path, release: str, metadata: dict[str, Any], base: str = "") -> None:
@@ -31,25 +35,27 @@ def add_release(root: Path, archive: Path, release: str, metadata: dict[str, Any
     Does nothing if the release exists. A release whose unpacking was interrupted is written again, and one that does
     not fit leaves nothing behind. Raises LayoutError or OSError.
     """
+    unpack = partial(_unpack_difference, root, archive, base) if base else partial(_unpack_release, archive)
+    build_release(root, release, metadata, base, unpack)
+
+
+def build_release(root: Path, release: str, metadata: dict[str, Any], base: str, fill: Filler) -> None:
+    """Add a release whose directory ``fill`` fills, unless it exists. ``base`` may name a similar release."""
     if is_release_on_volume(root, release):
         return
     local_releases.remove_incomplete_archives(root)
     if base:
         local_releases.ensure_local_copy(root, base)
     with local_releases.lock_local_disk(root):
-        _unpack_and_complete(root, archive, release, metadata, base)
+        _fill_and_complete(root, fill, release, metadata, base)
 
 
-def _unpack_and_complete(root: Path, archive: Path, release: str, metadata: dict[str, Any], base: str) -> None:
+def _fill_and_complete(root: Path, fill: Filler, release: str, metadata: dict[str, Any], base: str) -> None:
     release_dir = layout.get_release_dir(root, release)
     partial_dir = release_dir.with_name(f".{release}.part")
     partial_dir.mkdir()  # the lock has removed an earlier one, and removes this one after a failure
-    known: file_list.FileList = {}
     try:
-        if base:
-            known = _unpack_difference(root, archive, partial_dir, base)
-        else:
-            _unpack_release(archive, partial_dir)
+        known = fill(partial_dir)
     except OSError as error:
         raise LayoutError(
             f"the site's release could not be unpacked in {release_dir.parent}: {error.strerror}"
@@ -69,13 +75,14 @@ def _unpack_and_complete(root: Path, archive: Path, release: str, metadata: dict
     layout.write_release_metadata(root, release, metadata)
 
 
-def _unpack_release(archive: Path, partial_dir: Path) -> None:
+def _unpack_release(archive: Path, partial_dir: Path) -> file_list.FileList:
     for path, target in native_tar.unpack_archive(archive, partial_dir):
         native_tar.require_symlink_inside(partial_dir, path, target)
     partial_dir.chmod(0o755)
+    return {}
 
 
-def _unpack_difference(root: Path, archive: Path, partial_dir: Path, base: str) -> file_list.FileList:
+def _unpack_difference(root: Path, archive: Path, base: str, partial_dir: Path) -> file_list.FileList:
     """Build the release from the uploaded files and those of the release ``base``, and return its list of files."""
     donor = hard_links.Donor(root, base)
     with TemporaryDirectory(".part", ".uploaded-", partial_dir.parent) as uploaded:
@@ -85,9 +92,14 @@ def _unpack_difference(root: Path, archive: Path, partial_dir: Path, base: str) 
         entries |= {
             path: donor.entries[path] for path, entry in entries.items() if S_ISREG(entry.mode) and not entry.content
         }
-        sources = [Path(uploaded), *local_releases.list_archives(root, base)]
-        native_tar.create_symlinks(partial_dir, hard_links.build_tree(entries, partial_dir, donor, sources))
+        build_from_base(root, entries, Path(uploaded), base, partial_dir)
     return entries
+
+
+def build_from_base(root: Path, entries: file_list.FileList, changed: Path, base: str, into: Path) -> None:
+    """Create ``entries`` from the files of the release ``base``, and by moving those in the folder ``changed``."""
+    sources = [changed, *local_releases.list_archives(root, base)]
+    native_tar.create_symlinks(into, hard_links.build_tree(entries, into, hard_links.Donor(root, base), sources))
 
 
 def _move_bundled_shared_files_aside(partial_dir: Path) -> None:
@@ -161,7 +173,7 @@ def remove_release(root: Path, release: str) -> None:
         with suppress(OSError):  # a full volume must not keep the release from making room
             former_releases.add_name(root, release)
     code_suffixes = (".tar.gz", local_releases.CHANGES_SUFFIX, file_list.SUFFIX)
-    for suffix in (".json", ".sql.gz", UNDONE_SUFFIX, UNDONE_DUMP_SUFFIX, *code_suffixes):
+    for suffix in (".json", ".sql.gz", UNDONE_SUFFIX, UNDONE_DUMP_SUFFIX, EDITS_SUFFIX, *code_suffixes):
         (root / RELEASES_DIR / f"{release}{suffix}").unlink(missing_ok=True)
     if release.endswith(layout.LOCAL_SUFFIX):
         local_releases.remove_local_copies(root, [release])

@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from webha_node.site import drush_runner, layout
+from webha_node.site.editing import working_copy
 from webha_node.site.model import Site
 from webha_node.system.hints import TaskHint
 from webha_node.system.refusal import ChangeRefusedError
@@ -18,6 +19,7 @@ OWN_WP_CLI = "vendor/wp-cli/wp-cli/php/boot-fs.php"  # vendor/bin/wp is a shell 
 # The framework alone has no commands, and often comes as a dependency.
 WP_CLI_BUNDLE = "vendor/wp-cli/wp-cli-bundle/composer.json"
 WP_CLI_DIR = "/var/cache/webha-wp-cli"
+EDITOR_SCRIPT = "editor.php"  # in the configuration directory of an editable site
 DATABASE_PASSWORD_PATH = Path("/etc/webha/site-database-password")  # a comment, and then the password
 
 
@@ -30,10 +32,13 @@ class Command:
     env: dict[str, str] = field(repr=False)
 
 
-def build_command(site: Site, release: str | None, words: Sequence[str], url: str, wp_cli: str) -> Command:
+def build_command(
+    site: Site, release: str | None, words: Sequence[str], url: str, wp_cli: str, *, may_edit: bool = False
+) -> Command:
     """Return the command for ``words`` in a release's directory. drush, wp and sql are set up for the site.
 
-    ``wp_cli`` is used if the release has none of its own. Raises ChangeRefusedError if the program is missing.
+    ``wp_cli`` is used if the release has none of its own. With ``may_edit``, it can change an editable site's code.
+    Raises ChangeRefusedError if the program is missing.
     """
     (program, *arguments), release_dir = words, layout.get_code_dir(Path(site.root), release)
     app, served_dir = layout.detect_app_and_served_dir(release_dir)
@@ -51,7 +56,11 @@ def build_command(site: Site, release: str | None, words: Sequence[str], url: st
         script = str(release_dir / OWN_WP_CLI) if (release_dir / WP_CLI_BUNDLE).is_file() else wp_cli
         if not Path(script).is_file():
             raise ChangeRefusedError(f"wp-cli is neither in the site's code nor on this node: run {TaskHint('site')}")
-        argv = account.build_owner_php_command(script, f"--path={served_dir / app.core_dir}", *arguments)
+        options = [f"--path={served_dir / app.core_dir}"]
+        if may_edit and (editor := account.config_dir / EDITOR_SCRIPT).exists():
+            code_dir = working_copy.get_folder(site.root) / served_dir.relative_to(release_dir)
+            options = [f"--path={code_dir}", f"--require={editor}"]
+        argv = account.build_owner_php_command(script, *options, *arguments)
     elif program == "sql":
         login = ("--socket", str(SOCKET_PATH), "--user", site.user, "--database", site.database)
         argv = (*account.run_owner_command, "mariadb", *login, "--default-character-set=utf8mb4", *arguments)

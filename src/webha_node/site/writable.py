@@ -118,6 +118,7 @@ def link_folders(root: Path, release: str) -> None:
             link.rename(record_dir / _ORIGINAL)
         _create_parents(link)
         layout.replace_symlink(link, str(target))
+        layout.get_working_copy_stamp(root).unlink(missing_ok=True)  # that needs the link too
 
 
 def list_linked_folders(release_dir: Path) -> Iterator[str]:

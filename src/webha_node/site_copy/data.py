@@ -3,6 +3,7 @@
 import os
 import re
 from contextlib import ExitStack, suppress
+from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
 
@@ -10,17 +11,41 @@ from webha_node import protocol
 from webha_node.backup import undo
 from webha_node.backup.coordinator import Values
 from webha_node.backup.file_restore import plan_replacement
+from webha_node.backup.opened_point import OpenedPoint
 from webha_node.backup.repository import BEFORE_COPY_TAG, BackupError
 from webha_node.backup.staging import StagingArea
 from webha_node.gluster.healing import LocalBrick
-from webha_node.site import apps, journal, layout, ownership, release_store, replacement, web_server, writable
+from webha_node.site import (
+    apps,
+    journal,
+    layout,
+    local_releases,
+    ownership,
+    release_store,
+    replacement,
+    web_server,
+    writable,
+)
 from webha_node.site.application import Application, UpdateCommands
+from webha_node.site.editing import record
 from webha_node.site.model import Site
 from webha_node.site.transfer import importer, local_settings
+from webha_node.site_copy import release
 from webha_node.sql import database
 from webha_node.sql.database import DatabaseError
 from webha_node.system.hints import TaskHint
 from webha_node.system.refusal import ChangeError, ChangeRefusedError
+
+
+@dataclass(frozen=True)
+class _CopiedData:
+    """The files and the dump of a site, on this node's disk."""
+
+    files: Path
+    dump: Path
+    owner: int  # see ownership.read_own_uid
+    table_bytes: int
+    brick: LocalBrick
 
 
 def copy_data(source: Site, target: Site, brick: LocalBrick, request: protocol.CopyData, backup: Values | None) -> None:
@@ -29,6 +54,7 @@ def copy_data(source: Site, target: Site, brick: LocalBrick, request: protocol.C
     The staged files get the target's owner and host name. The next backup or copy finds and undoes those differences.
     With ``backup``, the target is saved first.
     """
+    _require_no_edits(target, request)
     area = StagingArea(Path(source.root), brick, source.database)
     with area.reserve(f"copying to {target.name}"):
         snapshot = area.take_snapshot(lambda: True, with_checksums=False)
@@ -36,7 +62,36 @@ def copy_data(source: Site, target: Site, brick: LocalBrick, request: protocol.C
             raise ChangeRefusedError(f"{snapshot.doubt}: first run {TaskHint('repair')}")
         if why := snapshot.inconsistency:
             print(f"note: the copy's database and files are from slightly different moments: {why}")
-        _replace_data(source, target, area, request, backup)
+        owner, table_bytes = ownership.read_own_uid(area.root), database.measure_tables(source.database).with_indexes
+        _replace_data(
+            source, target, _CopiedData(area.files, area.dump_file, owner, table_bytes, brick), request, backup
+        )
+
+
+def copy_point(
+    source: Site,
+    point: OpenedPoint,
+    target: Site,
+    brick: LocalBrick,
+    request: protocol.CopyData,
+    *,
+    backup: Values | None,
+) -> None:
+    """Replace the target's code and data by those of one of the source's restore points."""
+    _require_no_edits(target, request)
+    extracted, app = point.extracted, importer.detect_current_app(Path(target.root))
+    if extracted.app.family != app.family:
+        raise ChangeRefusedError(f"that restore point is of a {extracted.app.title} site, not of a {app.title} site")
+    request = replace(request, new_release=release.copy_release(point.root, point.release, target, source.name))
+    local_releases.fetch_if_missing(Path(target.root), request.new_release)
+    table_bytes = extracted.backup_record.table_bytes or extracted.dump.stat().st_size
+    copied = _CopiedData(point.root, extracted.dump, extracted.backup_record.owner, table_bytes, brick)
+    _replace_data(source, target, copied, request, backup)
+
+
+def _require_no_edits(target: Site, request: protocol.CopyData) -> None:
+    if not request.discards_edits:
+        record.require_no_edits(Path(target.root))
 
 
 def _save_target(stack: ExitStack, backup: Values, request: protocol.CopyData) -> str:
@@ -54,18 +109,17 @@ def _save_target(stack: ExitStack, backup: Values, request: protocol.CopyData) -
 
 
 def _replace_data(
-    source: Site, target: Site, area: StagingArea, request: protocol.CopyData, backup: Values | None
+    source: Site, target: Site, copied: _CopiedData, request: protocol.CopyData, backup: Values | None
 ) -> None:
     """Give the target the staged data and the copied release. Its pages answer 503 until that has succeeded."""
-    application, root, files = Application(target), Path(target.root), area.files
+    application, root, files = Application(target), Path(target.root), copied.files
     app = layout.detect_app(layout.get_release_dir(root, request.new_release))
-    ownership.adopt_files(files, ownership.read_own_uid(Path(source.root)), root, app)
+    ownership.adopt_files(files, copied.owner, root, app)
     if app.family == apps.WORDPRESS.name:
         rewrite_style_sheets(files / app.shared, source.hosts.split(), target.hosts.split()[0])
     with ExitStack() as stack:
-        plan = stack.enter_context(plan_replacement(files, root, area.brick, uploads_of=app, trusts_times=True))
-        table_bytes = database.measure_tables(source.database).with_indexes
-        database.require_table_space(target.database, table_bytes, {Path(area.brick.brick): plan.growth})
+        plan = stack.enter_context(plan_replacement(files, root, copied.brick, uploads_of=app, trusts_times=True))
+        database.require_table_space(target.database, copied.table_bytes, {Path(copied.brick.brick): plan.growth})
         stack.callback(writable.delete_discarded_folders, root)
         saved_point = _save_target(stack, backup, request) if backup else request.saved_point
         plan.catch_up()
@@ -82,10 +136,10 @@ def _replace_data(
         layout.switch_release(root, request.new_release)
         web_server.follow_current_release(root)
         rewrite_urls = partial(_rewrite_wordpress_urls, application, source, request)
-        local_settings.copy_charset(Path(source.root), root, app)
+        local_settings.copy_charset(files, root, app)
         importer.import_database(
             application,
-            area.dump_file,
+            copied.dump,
             f"copy of {source.name}",
             rewrite_urls if app.family == apps.WORDPRESS.name else None,
             accepts_damage=True,  # the original has it too

@@ -9,6 +9,7 @@ import tempfile
 from pathlib import Path
 
 from webha_node.site import (
+    components,
     file_list,
     hard_links,
     layout,
@@ -18,6 +19,7 @@ from webha_node.site import (
     shared_changes,
     writable,
 )
+from webha_node.site.editing import record
 from webha_node.site.model import Site
 from webha_node.system.disk_space import refuse_if_disk_fills
 from webha_node.system.hints import TaskHint
@@ -27,28 +29,30 @@ _SCRATCH_DIR = "/var/tmp"  # noqa: S108 (tempfile creates the file)
 
 
 @refuse_if_disk_fills()
-def copy_release(source: Site, release: str, target: Site) -> str:
-    """Add the source's ``release`` to the target's releases unless it has the same code, and return the copy's name.
+def copy_release(source_root: Path, release: str, target: Site, source: str) -> str:
+    """Add a release of the site ``source`` to the target's unless it has the same code, and return the copy's name.
 
     The copy gets the settings files of the target's current release, such as .env. It keeps its name, unless that
     belongs to other files: a release of only core has also got the extensions of the site's previous one.
     """
-    source_root, target_root = Path(source.root), Path(target.root)
+    target_root = Path(target.root)
     current = layout.get_current_release(target_root) or ""
     code, source_settings = _list_checksums(source_root, release)
     current_code, settings = _list_checksums(target_root, current)
     stem = release.removesuffix(layout.LOCAL_SUFFIX)
     digest = hashlib.sha256(json.dumps([code, settings]).encode()).hexdigest()
     names = [f"{stem}{layout.LOCAL_SUFFIX}", f"{stem}-{digest[:8]}{layout.LOCAL_SUFFIX}"]
-    if differing := own_settings.list_differences(source_settings, settings):
+    if differing := components.list_differences(source_settings, settings):
         print(
-            f"the settings in {', '.join(differing)} differ in the code of {source.name}, and were not copied. "
+            f"the settings in {', '.join(differing)} differ in the code of {source}, and were not copied. "
             f"Only an update of {target.name} changes them"
         )
         names = [current] if code == current_code else names[1:]
+    elif code == current_code and record.get_path(source_root, release).exists():
+        return current  # it has the promoted changes, under the name of its own source
     for name in names:
         if not release_store.is_release_on_volume(target_root, name):
-            _add_copy(source, release, target_root, name)
+            _add_copy(source_root, release, target_root, {"id": name, release_store.COPY_KEY: source})
             return name
         if _list_checksums(target_root, name) == (code, settings):
             return name
@@ -72,23 +76,22 @@ def _list_checksums(root: Path, release: str) -> tuple[dict[str, str], dict[str,
     return code, settings
 
 
-def _add_copy(source: Site, release: str, target_root: Path, name: str) -> None:
+def _add_copy(source_root: Path, release: str, target_root: Path, own_metadata: dict[str, str]) -> None:
     """Pack the release and add it to the target, with the target's own links and settings files."""
-    release_dir = layout.get_release_dir(Path(source.root), release)
+    release_dir = layout.get_release_dir(source_root, release)
     current_dir = layout.get_code_dir(target_root, layout.get_current_release(target_root))
     app, served_dir = layout.detect_app_and_served_dir(release_dir)
     links = [served_dir / link for link in (*app.links, *writable.list_linked_folders(release_dir))]
     left_out = (*links, release_dir / layout.BUNDLED_SHARED_DIR, *own_settings.list_release_files(release_dir))
     exclusions = [f"--exclude={os.path.relpath(path, release_dir.parent)}" for path in left_out]
-    metadata = layout.read_release_metadata(Path(source.root), release)
+    metadata = layout.read_release_metadata(source_root, release)
     metadata.pop(local_releases.CHECKSUM_KEY, None)
     with tempfile.NamedTemporaryFile(prefix="webha-copy.", dir=_SCRATCH_DIR) as archive:
         _run_tar("-c", "-f", archive.name, *exclusions, "-C", str(release_dir.parent), release)
         own_files = (*own_settings.list_release_files(current_dir), *shared_changes.list_compared_files(current_dir))
         if settings := sorted({os.path.relpath(path, current_dir) for path in own_files}):
             _run_tar("-r", "-f", archive.name, f"--transform=s,^,{release}/,", "-C", str(current_dir), *settings)
-        metadata |= {"id": name, release_store.COPY_KEY: source.name}
-        release_store.add_release(target_root, Path(archive.name), name, metadata)
+        release_store.add_release(target_root, Path(archive.name), own_metadata["id"], metadata | own_metadata)
 
 
 def _run_tar(*arguments: str) -> None:

@@ -119,8 +119,15 @@ SECTIONS = {
         ),
         TaskCommand(
             "promote",
-            "Update a site to another site's release.",
+            "Take a staging site's code live.",
             "staging shop",
+            arguments=("origin", "to"),
+            scope=_MAJORITY,
+        ),
+        TaskCommand(
+            "undelete",
+            "Bring deleted WordPress posts back from a staging site.",
+            "staging shop --post 42",
             arguments=("origin", "to"),
             scope=_MAJORITY,
         ),

@@ -15,6 +15,7 @@ from webha.site.source.wordpress_org import download_package, unpack_package
 from webha_node.site.apps import WORDPRESS
 
 VERSION_FILE = ".wordpress-version"  # in wp-content
+OMITTED_FILE = ".wordpress-omitted"  # beside it: plugins and themes of WordPress's own zip file to leave out
 _VERSION = re.compile(r"\d+(\.\d+){1,2}")
 
 
@@ -72,8 +73,20 @@ def add_wordpress(folder: Path, data: Settings, running_version: str) -> Path:
     for bundled in site.glob("wp-content/*/*/"):
         if (content / bundled.relative_to(site / "wp-content")).exists():
             shutil.rmtree(bundled)
+    for name in read_omitted_bundles(content):
+        shutil.rmtree(site / "wp-content" / name, ignore_errors=True)
+        (site / "wp-content" / name).unlink(missing_ok=True)
     copy_code(folder, site / "wp-content" if content == folder else site, content)
     return site
+
+
+def read_omitted_bundles(content: Path) -> set[str]:
+    """Return the paths in wp-content that the source does without. Raises ReleaseError."""
+    path = content / OMITTED_FILE
+    names = set(path.read_text(encoding="utf-8-sig", errors="replace").split()) if path.exists() else set()
+    if invalid := sorted(name for name in names if not re.fullmatch(r"(plugins|themes)/\w[\w.-]*", name)):
+        raise ReleaseError(f"{path} has {invalid[0]!r}: write one path such as plugins/akismet on each line")
+    return names
 
 
 def _choose_version(content: Path, running_version: str) -> str:

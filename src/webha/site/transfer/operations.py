@@ -117,7 +117,9 @@ def import_data(
 
 
 @operation()
-def export_site(into: str | None, name_of: str, nodes: Iterable[str], where: Site) -> Commands:
+def export_site(
+    into: str | None, name_of: str, nodes: Iterable[str], where: Site, *, point: str = "", until: str = ""
+) -> Commands:
     """Export the site's code, database and uploads to a new directory on the control machine.
 
     Run this on one node only. Refuses if the directory already exists.
@@ -126,12 +128,14 @@ def export_site(into: str | None, name_of: str, nodes: Iterable[str], where: Sit
     + name_of: name of the cluster, used in the default directory name
     + nodes: names of all nodes in the cluster
     + where: location of the site
+    + point: export this restore point, or ``latest``, instead of the running site
+    + until: roll that point's database forward to this time
     """
     volumes = read_releases(where, nodes)
     active_node = find_active_node(volumes)
     site = read_site_state(where)
     folder = Path(into or f"export-{name_of}-{time.strftime('%Y%m%d-%H%M%S')}").expanduser()
-    if site is None or site.code != "complete" or not site.is_installed:
+    if not point and (site is None or site.code != "complete" or not site.is_installed):
         raise shell.RefusedError(f"there is no site to export: run {TaskHint('status')}")
     if folder.exists():
         raise shell.RefusedError(
@@ -140,7 +144,10 @@ def export_site(into: str | None, name_of: str, nodes: Iterable[str], where: Sit
     all_nodes = NodeRunner(TRANSFER_TIMEOUT_SECONDS, where.root)
 
     def export_and_download() -> None:
-        remote_path = call_with_progress(all_nodes, active_node, protocol.ExportSite()).strip().splitlines()[-1]
+        request = protocol.ExportPoint(point, until) if point else protocol.ExportSite()
+        *notes, remote_path = call_with_progress(all_nodes, active_node, request).strip().splitlines()
+        for note in notes if point else ():
+            add_final_note(note)
         if not remote_path.startswith(f"{SCRATCH_DIR}/{EXPORT_DIR_PREFIX}"):
             raise PyinfraError(
                 f"the export on {active_node} returned {remote_path!r} instead of the path of its archives: run this "

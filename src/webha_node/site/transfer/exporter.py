@@ -1,11 +1,13 @@
 """Export the site's code, database and uploads as three archives that only root can read."""
 
+import gzip
 import os
 import re
 import shutil
 import subprocess
 import tempfile
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Generator, Mapping, Sequence
+from contextlib import contextmanager
 from pathlib import Path
 
 from webha_node.bricks import site_check
@@ -45,8 +47,7 @@ def create_export_archives(root: Path, database_name: str, brick: healing.LocalB
     """
     if brick:
         site_check.check_site(brick, root, _NOT_EXPORTED).require_no_difference()
-    folder = Path(tempfile.mkdtemp(prefix=EXPORT_DIR_PREFIX, dir="/var/tmp"))
-    try:
+    with _create_folder() as folder:
         app, current = detect_current_app(root), healing.find_readable_copy(brick, root) if brick else root
         upload_count, needed_bytes = _measure_files(current, app)
         needed_bytes += dumping.estimate_compressed_dump(database_name) + _CODE_BYTES
@@ -55,11 +56,32 @@ def create_export_archives(root: Path, database_name: str, brick: healing.LocalB
         _pack_uploads(folder / UPLOADS_ARCHIVE, current / app.uploads, app, upload_count)
         if brick and current != root and healing.find_readable_copy(brick, root) != current:  # it has missed writes
             _pack_uploads(folder / UPLOADS_ARCHIVE, root / app.uploads, app, upload_count)
-        _pack_code(root, folder / CODE_ARCHIVE)
+        _pack_code(root, folder / CODE_ARCHIVE, writable.read_folders(root))
+    return folder
+
+
+def create_archives_of_copy(root: Path, dump: Path, writable_folders: Mapping[str, str]) -> Path:
+    """Write the same archives for a copy of a site's folder and its dump, and return their directory."""
+    with _create_folder() as folder:
+        app = detect_current_app(root)
+        upload_count, needed_bytes = _measure_files(root, app)
+        require_free_space({folder.parent: needed_bytes + dump.stat().st_size + _CODE_BYTES}, "the export")
+        with dump.open("rb") as source, gzip.open(folder / DATABASE_ARCHIVE, "wb", compresslevel=1) as archive:
+            shutil.copyfileobj(source, archive)
+        _pack_uploads(folder / UPLOADS_ARCHIVE, root / app.uploads, app, upload_count)
+        _pack_code(root, folder / CODE_ARCHIVE, writable_folders)
+    return folder
+
+
+@contextmanager
+def _create_folder() -> Generator[Path]:
+    """Yield a new folder, which is removed if the block fails."""
+    folder = Path(tempfile.mkdtemp(prefix=EXPORT_DIR_PREFIX, dir="/var/tmp"))
+    try:
+        yield folder
     except BaseException:
         shutil.rmtree(folder)
         raise
-    return folder
 
 
 def _measure_files(root: Path, app: apps.App) -> tuple[int, int]:
@@ -71,7 +93,7 @@ def _measure_files(root: Path, app: apps.App) -> tuple[int, int]:
     return count, size
 
 
-def _pack_code(root: Path, path: Path) -> None:
+def _pack_code(root: Path, path: Path, writable_folders: Mapping[str, str]) -> None:
     """Pack the current release, the owner's files in the docroot, and the shared directory.
 
     The shared directory (Drupal's ``sites``) is packed without the uploads. The writable folders that backups include
@@ -95,7 +117,7 @@ def _pack_code(root: Path, path: Path) -> None:
     for link in app.own:
         if (source := root / app.shared / app.links[link]).exists():
             _append_to_tar(tar_path, source, os.path.normpath(f"{served_prefix}/{link}"))
-    for folder, kind in writable.read_folders(root).items():
+    for folder, kind in writable_folders.items():
         source = root / writable.get_volume_path(app, folder, kind)
         if kind in writable.BACKED_UP_KINDS and source.is_dir() and any(source.iterdir()):
             _append_to_tar(tar_path, source, os.path.normpath(f"{served_prefix}/{folder}"))

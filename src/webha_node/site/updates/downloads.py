@@ -5,7 +5,8 @@ import os
 import shutil
 import subprocess
 import time
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
+from functools import partial
 from pathlib import Path
 from tempfile import mkdtemp
 from typing import BinaryIO
@@ -25,45 +26,48 @@ _TIMEOUT_SECONDS = 3600
 
 def download_updates(application: Application, selection: Mapping[str, object], with_code: bool = False) -> None:
     """Print the folder that has the updates, their description, and the list of the running release's files."""
+    pack_for_control_machine(application.root, partial(_collect_packages, application, selection), with_code)
+
+
+def pack_for_control_machine(root: Path, collect: Callable[[Path], None], with_code: bool) -> None:
+    """Print a new folder with the files that ``collect`` writes, and with those about the site's running release."""
     for leftover in SCRATCH_DIR.glob(f"{FOLDER_PREFIX}*"):  # of a run that was killed
         if leftover.lstat().st_uid == os.geteuid() and time.time() - leftover.lstat().st_mtime > 2 * _TIMEOUT_SECONDS:
             shutil.rmtree(leftover, ignore_errors=True)
     require_free_space({SCRATCH_DIR: _NEEDED_BYTES}, "the download of the updates")
     folder = Path(mkdtemp(prefix=FOLDER_PREFIX, dir=SCRATCH_DIR))
     try:
-        _collect_packages(application, folder, selection)
-        release = layout.get_current_release(application.root) or ""
-        code_dir = layout.get_code_dir(application.root, release)
-        entries = file_list.read_list(local_releases.get_list_path(application.root, release))
-        with _create_private_file(folder / LIST_FILE) as file:
-            file.write(file_list.encode_list(entries or file_list.scan_directory(code_dir, {})))
+        collect(folder)
+        release = layout.get_current_release(root)
+        with create_private_file(folder / LIST_FILE) as file:
+            file.write(file_list.encode_list(local_releases.read_entries(root, release)))
         if with_code:
-            _pack_folder((), code_dir, folder / CODE_FILE)
+            _pack_folder((), layout.get_code_dir(root, release), folder / CODE_FILE)
     except BaseException:
         shutil.rmtree(folder, ignore_errors=True)
         raise
     print(folder)
 
 
-def _collect_packages(application: Application, folder: Path, selection: Mapping[str, object]) -> None:
+def _collect_packages(application: Application, selection: Mapping[str, object], folder: Path) -> None:
     account, work = find_account(application.root), folder / "work"
     folder.chmod(0o711)
     work.mkdir(mode=0o700)
     shutil.chown(work, account.user)
     result = run_script(application, _TIMEOUT_SECONDS, action="download", folder=str(work), **selection)
-    with _create_private_file(folder / RESULT_FILE) as file:
+    with create_private_file(folder / RESULT_FILE) as file:
         file.write(json.dumps(result).encode())
     _pack_folder(account.run_as, work / "packages", folder / PACKAGES_FILE)  # root never reads the site's files
 
 
-def _create_private_file(path: Path) -> BinaryIO:
+def create_private_file(path: Path) -> BinaryIO:
     path.touch(mode=0o600)
     return path.open("wb")
 
 
 def _pack_folder(run_as: Sequence[str], folder: Path, archive: Path) -> None:
     options = ("-I", "gzip -1", "--hard-dereference", f"--exclude=./{layout.BUNDLED_SHARED_DIR}")
-    with _create_private_file(archive) as file:
+    with create_private_file(archive) as file:
         command = (*run_as, "tar", "-c", *options, "-C", str(folder), ".")
         process = subprocess.run(command, cwd="/", stdout=file, stderr=subprocess.PIPE, check=False)
     if process.returncode:

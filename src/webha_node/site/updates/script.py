@@ -21,11 +21,11 @@ def get_script_path(app: App) -> str:
     return f"{SCRIPTS_DIR}/{app.family}-publishers.php"
 
 
-def run_script(application: Application, seconds: float, **request: object) -> dict[str, Any]:
-    """Run the script with the current release, as the site's user. Raises ChangeError."""
+def run_script(application: Application, seconds: float, path: str = "", /, **request: object) -> dict[str, Any]:
+    """Run the script, or another one at ``path``, with the current release, as the site's user. Raises ChangeError."""
     root = application.root
     app, served_dir = layout.detect_app_and_served_dir(layout.get_code_dir(root, layout.get_current_release(root)))
-    script = get_site_path(get_script_path(app), root)
+    script = get_site_path(path or get_script_path(app), root)
     if not Path(script).exists():
         raise ChangeError(f"{script} is missing: run {TaskHint('deploy')}")
     account = find_account(root)
