@@ -59,7 +59,7 @@ if context.is_cluster_node():
     # Provide what else the virtual hosts refer to. HAProxy stands between Apache and PHP, and limits each client.
     machine.managed_files(name="Apache: health page, resource agent", files=files.render_failover_files(data))
     proxy.run_proxy(data, nodes, sizes)
-    https.install_credentials(data, certificate)
+    https.install_credentials(data, certificate, custom_chain)
     site_folders.prepare_web_roots()
 
     # Write the virtual hosts.

@@ -5,14 +5,15 @@ Manages a port for the virtual IP, the nodes' allowed address pairs and the floa
 
 from webha.cloud import operations as cloud
 from webha.cloud.decisions import build_desired_cloud
-from webha.run import context, summary
+from webha.run import arguments, context, summary
 
 context.validate_settings()
 data = context.get_settings()
 cloud_name = data.openstack_cloud
 
 if cloud_name is None:
-    summary.add_deploy_note("openstack_cloud is None: the OpenStack step is skipped.")
+    if arguments.get_deploy_files() == ["cloud.py"]:
+        summary.add_deploy_note("openstack_cloud is None: the OpenStack step is skipped.")
 else:
     context.require_control_host()
     desired = build_desired_cloud(data, context.load_inventory_nodes())

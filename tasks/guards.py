@@ -4,6 +4,7 @@ This includes the memory shortage that §3 of the how-to describes.
 """
 
 from webha.apache.facts import WebConfiguration
+from webha.backup.validation import require_target_folder
 from webha.cluster.facts import Cluster
 from webha.deployment import run as deployment
 from webha.firewall.state import find_ambiguous_networks
@@ -55,6 +56,8 @@ if context.is_cluster_node():
         vip=data.active_address,
         interface=data.active_interface,
     )
+
+    require_target_folder(data)
 
     if context.can_change_membership():
         new_nodes = context.get_new_node_names()

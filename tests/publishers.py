@@ -48,6 +48,11 @@ def build_plugin(name: str, version: str, code: str = "", header: str = "") -> d
     return {f"{name}/{name}.php": f"<?php\n{header}\n{code}"}
 
 
+def build_theme(name: str, version: str) -> dict[str, str]:
+    style = f"/*\nTheme Name: {name}\nAuthor: Example\nVersion: {version}\n*/"
+    return {f"{name}/style.css": style, f"{name}/index.php": f"<?php echo '<html>{name}</html>';"}
+
+
 def write_zip(path: Path, files: Mapping[str, str | bytes]) -> Path:
     path.parent.mkdir(parents=True, exist_ok=True)
     with zipfile.ZipFile(path, "w") as archive:

@@ -40,7 +40,7 @@ class WordPressApi:
             case [kinds, "update-check"]:
                 return self._check_updates(kinds[:-1], fields)
             case [kinds, "info"]:
-                return self._describe_project(kinds[:-1], fields["request[slug]"])
+                return self._search(kinds[:-1], fields) or self._describe_project(kinds[:-1], fields["request[slug]"])
             case ["translations", kinds]:
                 project = "core" if kinds == "core" else f"{kinds[:-1]}/{fields['slug']}"
                 return {"translations": self._list_translations(project, fields["version"])}
@@ -92,6 +92,24 @@ class WordPressApi:
         if kind == "plugin":
             project["requires_plugins"] = re.findall(r"[\w-]+", header.get("Plugins", ""))
         return project | overrides
+
+    def _search(self, kind: str, fields: dict[str, str]) -> Fields | None:
+        """Answer the dashboard's requests for its lists of plugins, themes and tags. Return None for other requests."""
+        if "request[slug]" in fields:
+            return None
+        names = sorted({path.name.partition(".")[0] for path in self.folder.glob(f"{kind}/*.zip")})
+        details = dict.fromkeys(("rating", "num_ratings", "active_installs", "downloaded"), 0)
+        details |= {"last_updated": _UPDATED, "tested": "99", "icons": {"default": ""}, "short_description": ""}
+        details |= {"author": {"display_name": "Example"} if kind == "theme" else "Example", "description": ""}
+        details |= {"preview_url": self.url, "screenshot_url": ""}
+        found = [
+            details | self._describe_project(kind, name) for name in names if fields.get("request[search]", "") in name
+        ]
+        is_search = fields["action"] == f"query_{kind}s"
+        tag = {"name": "tag", "slug": "tag", "count": 1}
+        return (
+            {"info": {"page": 1, "pages": 1, "results": len(found)}, f"{kind}s": found} if is_search else {"tag": tag}
+        )
 
     def _check_updates(self, kind: str, fields: dict[str, str]) -> Fields:
         """List a plugin that needs a newer WordPress under no_update (wp-cli/extension-command, issue 428)."""

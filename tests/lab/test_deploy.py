@@ -21,6 +21,7 @@ from tests.lab.nodes import (
     pyinfra,
     wait_until,
 )
+from webha.settings.schema import Settings
 
 pytestmark = pytest.mark.needs("deployed")
 UNITS = (
@@ -106,7 +107,7 @@ class TestEveryNode:
 class TestCluster:
     def test_site_is_served_at_the_virtual_ip(self) -> None:
         assert "<title>" in page()
-        assert "Servidor Web HA" in page()
+        assert f"{Settings.server_name}</title>" in page()
 
     def test_apache_serves_neither_settings_nor_hidden_files(self, first_node: Host) -> None:
         for path in (

@@ -29,6 +29,7 @@ from tests.lab.nodes import (
     page,
     wait_for_healthy_cluster,
 )
+from webha.settings.schema import Settings
 
 pytestmark = [pytest.mark.needs("cluster"), pytest.mark.spoils, pytest.mark.any_release]
 APP = ("--data", "app=wordpress")
@@ -89,7 +90,7 @@ def fetch_status(path: str) -> str:
 
 def test_wordpress_front_page_is_served_and_a_second_deploy_changes_nothing() -> None:
     wait_for_healthy_cluster()
-    assert "<title>Servidor Web HA</title>" in page()
+    assert f"<title>{Settings.server_name}</title>" in page()
     assert "generator" not in page()
     for rerun in run_site_steps():
         assert rerun.converged, rerun.changed

@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import ClassVar
 
 from webha.apache import folder_guards, limits, manifest
+from webha.apache.files import is_uncovered_staging
 from webha.apache.networks import format_networks, list_direct_networks
 from webha.apache.owner_rules import (
     add_auth_merging,
@@ -183,15 +184,17 @@ def build_https(data: Settings, custom_chain: Sequence[certificates.Certificate]
     ``custom_chain`` holds the certificates of ``https = "files"``.
     """
     redirected: Sequence[str] = ()
-    if data.https == "acme":
+    is_uncovered = is_uncovered_staging(data, custom_chain)
+    certificate = manifest.STAGING_CERTIFICATE_PATH if is_uncovered else manifest.SITE_CERTIFICATE_PATH
+    if data.https == "acme" or is_uncovered:
         redirected = [re.escape(name) for name in data.dns_names]
     elif custom_chain:
         redirected = custom_chain[0].host_name_patterns
     return Https(
-        certificate=manifest.SITE_CERTIFICATE_PATH if data.https != "off" else None,
+        certificate=certificate if data.https != "off" else None,
         acme_certificate=LOCAL_BUNDLE_PATH if data.https == "acme" else None,
         redirected=redirected,
-        hsts=keys.validate_hsts(data.https, data.https_hsts),
+        hsts=None if is_uncovered else keys.validate_hsts(data.https, data.https_hsts),
     )
 
 

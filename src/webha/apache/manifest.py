@@ -25,6 +25,7 @@ ACTIVE_PAGE_PATH = f"{HEALTH_DIR}/active.php"  # the health URL
 SITE_NAMES = ("webha", "webha-health")
 PROTECTION_CONF = "webha-protection"
 SITE_CERTIFICATE_PATH = "/etc/apache2/webha-site.pem"  # also contains the private key
+STAGING_CERTIFICATE_PATH = "/etc/apache2/webha-staging.pem"  # for staging sites that the owner's certificate lacks
 STATUS_HTPASSWD_PATH = "/etc/apache2/webha-status.htpasswd"  # users who may view the status page
 APACHE_DROP_IN = get_drop_in_path(APACHE_UNIT)
 TMPFILES = "/etc/tmpfiles.d/webha-apache.conf"
@@ -98,6 +99,7 @@ def build_apache_manifest(debian: int) -> Component:
             str(OVERLOAD_MARKER),
             PHP_RUNTIME_DIR,
             SITE_CERTIFICATE_PATH,
+            STAGING_CERTIFICATE_PATH,
             STATUS_HTPASSWD_PATH,
             get_php_ini_path(debian),
             get_cli_ini_path(debian),

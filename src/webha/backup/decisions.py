@@ -38,6 +38,13 @@ def decide_repository_init(states: Mapping[str, BackupState | None], target: str
     return Verdict(Action.BEGIN, f"no restore point in {target} is known yet")
 
 
+def describe_missing_folder(nodes: Iterable[str], target: str) -> str:
+    return (
+        f"{', '.join(nodes)}: {target} (backup_target) does not exist: mount the disk or share on all nodes, "
+        "with that folder in it"
+    )
+
+
 def _find_repository_init_problems(states: Mapping[str, BackupState | None], target: str) -> Iterator[str]:
     """Yield the reasons why a repository cannot be created or used in ``target``."""
     known = {name: state for name, state in states.items() if state is not None}
@@ -46,10 +53,7 @@ def _find_repository_init_problems(states: Mapping[str, BackupState | None], tar
     if unknown := [name for name in states if name not in known]:
         yield f"cannot read {target} on {', '.join(unknown)}: check that it is mounted or reachable there"
     if absent := [name for name, target_state in target_states.items() if target_state == "absent"]:
-        yield (
-            f"{', '.join(absent)}: {target} (backup_target) does not exist: mount the disk or share on all nodes, "
-            "with that folder in it"
-        )
+        yield describe_missing_folder(absent, target)
     if lacking and len(lacking) < len(target_states):
         yield (
             f"{target} is not the same folder on all nodes: {', '.join(lacking)} see no repository there. "

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterable, Mapping, Sequence
 from functools import partial
+from shlex import quote
 
 from pyinfra.api.exceptions import PyinfraError
 from pyinfra.context import host
@@ -12,12 +13,14 @@ from webha.backup.manifest import ENVIRONMENT_PATH
 from webha.backup.operations import require_shared_repository
 from webha.backup.restic_script import build_restic_script
 from webha.backup.target import is_remote_target
-from webha.ground import shell
+from webha.formats.site_locator import is_inside
+from webha.ground import probe, shell
+from webha.ground.fact import Probe
 from webha.ground.scripts import load_script
 from webha.ground.verdict import Action
 from webha.machine.facts import Files
 from webha.machine.operations import Commands, File
-from webha.run import context
+from webha.run import context, survey
 from webha.run.fact_cache import operation
 from webha.run.remote import (
     CommandError,
@@ -27,6 +30,7 @@ from webha.run.remote import (
     run_in_parallel,
     run_or_refuse,
 )
+from webha.settings.schema import Settings
 from webha.site.facts import SiteInstallation
 from webha_node.backup.restic_errors import NO_REPOSITORY_TEXT, explain_restic_error
 from webha_node.site.model import Site
@@ -34,6 +38,30 @@ from webha_node.site.model import Site
 _TIMEOUT_SECONDS = 60
 _LOCK_AND_READ_CONFIG = ("cat", "config")  # restic's lock is a file in the repository
 _READ_CONFIG = (*_LOCK_AND_READ_CONFIG, "--no-lock")
+
+
+class MissingTargetFolder(Probe[bool]):
+    """True if the node has no backups set up yet, and lacks the folder ``target``."""
+
+    def command(self, target: str) -> str:
+        test = f"[ -e {ENVIRONMENT_PATH} ] || {{ timeout 5 test -d {quote(target)}; echo $?; }}"
+        return probe.build_script({"folder": test})
+
+    def answer(self, answers: probe.Answers) -> bool:
+        return answers["folder"].text.strip() == "1"
+
+
+def require_target_folder(data: Settings) -> None:
+    """Stop a first deploy before it changes anything if ``backup_target`` is a folder that a node lacks."""
+    target = data.repository
+    if target is None or is_remote_target(target) or is_inside(target, data.volume_mount):
+        return
+
+    def find_problems(answers: Mapping[str, bool | None]) -> list[str]:
+        lacking = [name for name, is_missing in answers.items() if is_missing]
+        return [decisions.describe_missing_folder(lacking, target)] if lacking else []
+
+    survey.run_preflight_check(find_problems, MissingTargetFolder(), target=target)
 
 
 @operation()

@@ -72,8 +72,8 @@ def settings(word: str) -> None:
 
 
 def _list_settings() -> None:
-    others = [key for key in VALIDATORS if key not in LISTED_SETTINGS]
-    for title, keys in {**COMMON_SETTINGS, "Other settings": others, "Internals": INTERNAL_SETTINGS}.items():
+    others = sorted(VALIDATORS.keys() - LISTED_SETTINGS)
+    for title, keys in {**COMMON_SETTINGS, "Other settings": others, "Internals": sorted(INTERNAL_SETTINGS)}.items():
         click.echo(f"{title}:\n{_format_paragraph(', '.join(keys))}")
 
 

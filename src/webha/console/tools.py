@@ -2,18 +2,24 @@
 
 import base64
 import os
+import re
 import secrets
 import shlex
 from collections.abc import Sequence
 from pathlib import Path
 
+import click
+
 from webha.console import ssh
 from webha.console.cluster import Cluster
 from webha.formats.errors import ReleaseError
 from webha.ground.manifest import RUNTIME_DIR, build_program_command
+from webha.settings.schema import Settings
 from webha_node.protocol import RunTool
 from webha_node.system.hints import build_style_assignment
 lazy from webha.site import wp_cli
+
+_CODE_CHANGE = re.compile(r"wp (language )?(plugin|theme|core) (install|update|upgrade|delete|uninstall|download)\b")
 
 
 def run_tool(cluster: Cluster, words: Sequence[str], site_name: str | None = None) -> int:
@@ -40,7 +46,25 @@ def run_tool(cluster: Cluster, words: Sequence[str], site_name: str | None = Non
             raise ssh.ConsoleError(str(error)) from error
         _send_wp_cli(node, wp_cli.build_install_script(settings.wp_cli_checksum), phar)
     variables = f"{build_style_assignment()} {RunTool.VARIABLE}={path}"
-    return ssh.run_attached(node, f"{variables} exec {build_program_command(RunTool.program)}")
+    status = ssh.run_attached(node, f"{variables} exec {build_program_command(RunTool.program)}")
+    if status == 1 and not site.is_editable and is_code_change(words):
+        click.echo(_describe_read_only_code(settings), err=True)
+    return status
+
+
+def is_code_change(words: Sequence[str]) -> bool:
+    """Return True for a command of wp-cli that writes to the site's code."""
+    return _CODE_CHANGE.match(" ".join(word for word in words if not word.startswith("-"))) is not None
+
+
+def _describe_read_only_code(settings: Settings) -> str:
+    site = settings.site
+    editable = next((other.name for other in settings.sites if other.is_editable and other.staging_of == site.name), "")
+    staging = f" Or run this with --site {editable}, and then webha promote {editable} {site.name}." if editable else ""
+    return (
+        f"wp-cli cannot change this site's code, which is read-only. Use webha patch, or change site_source and run "
+        f"webha update (docs/plugins.md).{staging}"
+    )
 
 
 def _send_wp_cli(node: ssh.Login, script: str, phar: Path) -> None:

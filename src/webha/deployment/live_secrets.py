@@ -85,6 +85,7 @@ def _list_locations(settings: Settings, node: str) -> Iterator[Location]:
     if settings.https != "off":
         name = keys.OWN_SITE_FILE if settings.https == "files" else keys.SITE_FILE
         yield Location(name, (apache.SITE_CERTIFICATE_PATH,), _parse_pem)
+        yield Location(keys.SITE_FILE, (apache.STAGING_CERTIFICATE_PATH,), _parse_pem)
     if settings.galera_tls or settings.gluster_tls:
         yield Location(keys.get_node_file(node), (galera.TLS_KEY_PAIR_PATH,), _parse_pem)
         yield Location(keys.get_node_file(node), (gluster.TLS_KEY_PATH, gluster.TLS_CERTIFICATE_PATH), _parse_pem)

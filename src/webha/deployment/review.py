@@ -87,7 +87,8 @@ def review_command(comparison: Comparison, scope: Scope, backup_targets: Collect
         if path in given and flat.get_key(path) == "site_update_dump":
             return False  # skipping the dump once must not turn it off for other folders
         if flat.has_key(path, UPDATE_KEYS):
-            return flat.has_key(path, inputs) and flat.get_site(path) == (context.get_site_option() or FIRST_SITE)
+            site = context.get_site_option() or context.get_settings().to or FIRST_SITE  # a promotion has the option to
+            return flat.has_key(path, inputs) and flat.get_site(path) == site
         return flat.has_key(path, inputs) or comparison.can_use_deployed_value(path)
 
     paths = [path for path in flat.list_differences(recorded, effective) if path not in ignored and is_applied(path)]

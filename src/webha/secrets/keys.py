@@ -224,7 +224,7 @@ def _load_user_certificate(chain_path: str | None, key_path: str | None, name: s
     certificate = certificates.parse_pem_certificates(chain_pem)[0]
     if missing := [alias for alias in aliases if not certificate.is_valid_for_host(alias)]:
         raise ValueError(
-            f"{chain_path} does not cover {', '.join(missing)}: get a certificate for all of server_aliases, "
-            "or remove that name"
+            f"{chain_path} does not cover {', '.join(missing)}: get a certificate for the server_name and "
+            "server_aliases of each site that is not staging, or remove that name"
         )
     return build_pem_bundle(chain_pem, key_pem)

@@ -89,9 +89,10 @@ def _list_affected_tasks(part: str, settings: Settings, *, certificates_change: 
     """
     if part == "database":
         return ("drupal",)
+    has_staging = settings.https == "files" and any(site.staging_of for site in settings.sites)
     used = {
         "galera": settings.galera_tls,
-        "apache": settings.https in _SELF_SIGNED_MODES or bool(settings.shared_sites),
+        "apache": settings.https in _SELF_SIGNED_MODES or bool(settings.shared_sites) or has_staging,
         "gluster": settings.gluster_tls,
     }
     if not any(used.values()):

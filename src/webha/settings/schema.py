@@ -232,7 +232,7 @@ class Settings(TaskOptions, SiteSettings, ServiceSettings, MachineSettings, Stag
             cron_minutes=self.site_cron_minutes or _CRON_MINUTES[APPS[self.app].family],
             install=self.site_install and self.staging_of is None,
             profile=self.drupal_profile,
-            title=self.site_title,
+            title=self.site_title or self.server_name,
             admin=self.site_admin,
             admin_mail=self.site_admin_mail,
             account=Account(self.site_name),

@@ -159,8 +159,8 @@ class SiteSettings:
     # The language of a new site, such as "es" for Drupal or "es_ES" for WordPress. None: English.
     site_language: Annotated[types.Language | None, Setting("drupal", Trait.INHERITED)] = None
 
-    # The site's title.
-    site_title: Annotated[str, Setting("drupal", Trait.PER_SITE)] = "Servidor Web HA"
+    # The title of a new site. None: its server_name.
+    site_title: Annotated[str | None, Setting("drupal", Trait.PER_SITE)] = None
 
     # The administrator's user name. The password is in secrets/drupal_admin_password.
     site_admin: Annotated[str, Setting("drupal", Trait.PER_SITE)] = "admin"

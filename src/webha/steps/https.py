@@ -27,7 +27,7 @@ def read_custom_chain(data: Settings, certificate: str | None) -> Sequence[Certi
     return chain
 
 
-def install_credentials(data: Settings, certificate: str | None) -> None:
+def install_credentials(data: Settings, certificate: str | None, custom_chain: Sequence[Certificate]) -> None:
     """Add the operations that install the site's certificate and the pages' passwords, if they are in use."""
     if certificate:
         certificate_file = machine.File(manifest.SITE_CERTIFICATE_PATH, certificate, mode="600")
@@ -37,6 +37,14 @@ def install_credentials(data: Settings, certificate: str | None) -> None:
         )
 
         machine.managed_files(name="Apache: site's key and certificate", files=[certificate_file])
+
+    if uncovered := [name for name, site in data.by_site.items() if files.is_uncovered_staging(site, custom_chain)]:
+        machine.managed_files(name="Apache: staging sites' certificate", files=[files.render_staging_certificate(data)])
+
+        summary.add_deploy_note(
+            f"https_certificate does not cover the staging site {', '.join(uncovered)}, so browsers warn there. Its "
+            "certificate is from secrets/ca.crt."
+        )
 
     if data.status_page:
         machine.managed_files(name="Apache: status page's password", files=[files.render_status_password(data)])

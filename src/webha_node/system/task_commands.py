@@ -122,7 +122,7 @@ SECTIONS = {
             "Take a staging site's code live.",
             "staging shop",
             arguments=("origin", "to"),
-            scope=_MAJORITY,
+            scope=_MAJORITY._replace(applies_source=True),
         ),
         TaskCommand(
             "undelete",

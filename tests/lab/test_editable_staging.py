@@ -1,0 +1,286 @@
+"""Code is changed in a staging site's wp-admin and promoted, and deleted posts come back through that site.
+
+``WEBHA_LAB_FOLDER`` may name the folder of a running cluster. Its first site must be WordPress from a folder, with the
+editable staging site "test". The tests change that source.
+"""
+
+import json
+import os
+import re
+import shutil
+import subprocess
+import sys
+import tarfile
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+from lab import access, network
+from lab.layout import GATEWAY
+from tests import publishers
+from tests.faults.cluster_folder import ClusterFolder
+from tests.lab import nodes
+from tests.lab.browser import needs_chromium
+from tests.lab.hosted_sites import HOSTS, read_status, run_php
+from tests.lab.publisher import REDIRECTING_PLUGIN, URL, publish_plugin, run_publisher
+from tests.lab.test_power_cuts import FOLDER
+from tests.lab.test_wordpress import APP, run_site_steps
+from webha.patch.packages import hash_files
+from webha_node.site.editing import working_copy
+from webha_node.site.webroot import get_document_root
+from webha_node.system.sites import get_site_root
+
+pytestmark = [needs_chromium, *([] if FOLDER else [pytest.mark.needs("cluster"), pytest.mark.spoils])]
+STAGING = {"staging_of": "main", "server_name": HOSTS["test"], "staging_editable": True}
+ROOTS = {name: get_site_root(nodes.DOCROOT, name) for name in ("main", "test")}
+PLUGINS = "wp-content/plugins"
+PIXEL = "iVBORw0KGgoAAAANSUhEUgAAAAEAAAABCAYAAAAfFcSJAAAADUlEQVR42mNk+M9QDwADhgGAWjR9awAAAABJRU5ErkJggg=="
+
+
+class Cluster:
+    """The live site, its editable staging site, and the live site's source."""
+
+    def __init__(self, source: Path, *options: str) -> None:
+        checkout = Path(os.environ.get("WEBHA_LAB_CHECKOUT", nodes.ROOT))
+        self.folder, self.source, self.options = ClusterFolder(Path(FOLDER or nodes.ROOT), checkout), source, options
+
+    def run(self, *arguments: str, code: int = 0) -> str:
+        command = self.folder.start(*arguments, *self.options, "--data", f"wordpress_downloads={URL}")
+        assert command.finish() == code, command.output[-3000:]
+        return command.output
+
+    def use_wp_admin(self, *actions: str, host: str = HOSTS["test"]) -> str:
+        """Return the text of the page after the last action."""
+        words = (sys.executable, "-m", "tests.lab.wp_admin", host, str(self.folder.path / "secrets"), *actions)
+        process = subprocess.run(
+            network.build_hub_command(*words), cwd=nodes.ROOT, capture_output=True, text=True, check=False
+        )
+        assert process.returncode == 0, process.stdout[-1500:] + process.stderr[-1500:]
+        return str(json.loads(process.stdout.splitlines()[-1])["text"])
+
+    def start_again(self) -> None:
+        self.run("update")
+        self.run("copy", "main", "test", "--discard", "--no-before")
+
+    def add_plugin(self, name: str, version: str, code: str = "") -> None:
+        for path, text in publishers.build_plugin(name, version, code).items():
+            (self.source / PLUGINS / path).parent.mkdir(exist_ok=True)
+            (self.source / PLUGINS / path).write_text(text)
+
+
+def run_wordpress(site: str, code: str) -> str:
+    load = "require dirname(realpath($_SERVER['DOCUMENT_ROOT'] . '/index.php')) . '/wp-load.php';"
+    return run_php(site, f"{load} require_once ABSPATH . 'wp-admin/includes/admin.php'; {code}")
+
+
+def hash_served_code(site: str, node: str = "") -> dict[str, str]:
+    command = f"cd $(readlink {ROOTS[site]}/.webha-current) && find . -path './.sites' -prune -o -type f -exec sha256sum {{}} +"
+    lines = nodes.on(node or nodes.find_active_node(), command).splitlines()
+    return {line[68:]: line[:64] for line in lines}
+
+
+def write_plugin_zip(folder: Path, name: str, version: str, code: str = "", **files: str) -> Path:
+    extra = {f"{name}/{path}": text for path, text in files.items()}
+    return publishers.write_zip(folder / f"{name}-{version}.zip", publishers.build_plugin(name, version, code) | extra)
+
+
+@pytest.fixture(scope="module")
+def published() -> Iterator[Path]:
+    with run_publisher() as folder:
+        yield folder
+
+
+@pytest.fixture(scope="module")
+def cluster(published: Path, tmp_path_factory: pytest.TempPathFactory) -> Cluster:  # noqa: ARG001 (needed before)
+    if FOLDER:
+        cluster = Cluster(Path(ClusterFolder(Path(FOLDER)).settings["site_source"]))
+    else:
+        nodes.erase_site()
+        run_site_steps()
+        source = tmp_path_factory.mktemp("source")
+        pack = f"cd $(readlink {ROOTS['main']}/.webha-current) && find . -path './.*' -prune -o -type f -print0 | tar --null -T - -c"
+        packed = subprocess.run(access.build_ssh_command("nodoha", pack), capture_output=True, check=True).stdout
+        subprocess.run(["tar", "-xC", source], input=packed, check=True)
+        settings = (f"site_source={source}", f"further_sites={json.dumps({'test': STAGING})}", "update_checks=False")
+        cluster = Cluster(source, *APP, *(f"--data={setting}" for setting in settings))
+        cluster.run("deploy")
+    # The site may reach the stand-in only because its address is that of wordpress.org.
+    nodes.everywhere(f"echo {GATEWAY} api.wordpress.org >> /etc/hosts; systemctl start webha-staging@test")
+    (cluster.source / "wp-content/mu-plugins").mkdir(exist_ok=True)
+    (cluster.source / "wp-content/mu-plugins/publishers.php").write_text(REDIRECTING_PLUGIN)
+    return cluster
+
+
+def test_changes_from_wp_admin_survive_a_power_cut_and_exactly_those_go_live(
+    cluster: Cluster, published: Path, tmp_path: Path
+) -> None:
+    for name in ("outdated", "unwanted"):
+        cluster.add_plugin(name, "1.0")
+    cluster.start_again()
+    before, version = hash_served_code("main"), run_wordpress("main", "echo $wp_version;")
+    publish_plugin(published, "outdated", "2.0")
+    publish_plugin(published, "listed", "1.0")
+    publishers.write_zip(published / "theme/plain.1.0.zip", publishers.build_theme("plain", "1.0"))
+    translation = {"es_ES.l10n.php": "<?php return ['messages' => []];", "es_ES.mo": "", "es_ES.po": ""}
+    publishers.write_zip(published / f"translation/core/{version}/es_ES.zip", translation)
+    paid = write_plugin_zip(
+        tmp_path, "paid", "3.1", **{"style.css": "p {}", ".git/config": "[core]", ".gitignore": "*"}
+    )
+
+    cluster.use_wp_admin(
+        *("install_plugin=listed", "activate_plugin=listed/", f"upload_plugin={paid}", "update_plugin=outdated/"),
+        *("delete_plugin=unwanted/", "install_theme=plain", "choose_language=es_ES"),
+    )
+    active = nodes.find_active_node()
+    nodes.lab("cut", active)
+    others = [name for name in nodes.ADDRESSES if name != active]
+    try:
+        curl = f"curl -sf -K /etc/webha/sites/test/login.curlrc --connect-to ::{nodes.VIP}: http://{HOSTS['test']}"
+        style = f"{curl}/{PLUGINS}/paid/style.css || :"
+        nodes.wait_until(lambda: nodes.on(others[0], style) == "p {}", 180, "the staging site is served again")
+        assert "paid" in cluster.use_wp_admin("view=plugins.php")
+        assert "was changed in the wp-admin of test" in cluster.run("copy", "main", "test", code=3)
+        output = cluster.run("promote", "test", "main")
+    finally:
+        nodes.lab("boot", active)
+        nodes.wait_after_boot(300)
+
+    for line in (
+        "plugin listed 1.0, new (as on wordpress.org)",
+        "plugin outdated 1.0 → 2.0 (as on wordpress.org)",
+        "plugin paid 3.1, new (wordpress.org does not publish this version)",
+        "plugin unwanted 1.0, removed",
+        "theme plain 1.0, new (as on wordpress.org)",
+        "translations into es_ES, new (as on wordpress.org)",
+        "Active on test, but not on main, where you can activate them: plugin listed.",
+    ):
+        assert line in output
+    after = hash_served_code("main")
+    assert after == hash_served_code("test") == hash_files(cluster.source)
+    assert {path.removeprefix("wp-content/") for path, _ in before.items() ^ after.items()} == {
+        *(f"plugins/{name}/{name}.php" for name in ("listed", "outdated", "paid", "unwanted")),
+        *("plugins/paid/style.css", "themes/plain/index.php", "themes/plain/style.css"),
+        *(f"languages/{name}" for name in translation),
+    }
+    assert "the release" not in cluster.run("update").partition("Results:")[2]
+    assert hash_served_code("main") == after
+    assert "There is nothing to promote" in cluster.run("promote", "test", "main")
+    cluster.run("copy", "main", "test", "--no-before")
+
+
+def test_promoted_plugin_with_a_fatal_error_is_undone(cluster: Cluster, tmp_path: Path) -> None:
+    cluster.add_plugin("fragile", "1.0")
+    cluster.start_again()
+    run_wordpress("main", "activate_plugin('fragile/fragile.php');")
+    files = hash_files(cluster.source)
+    cluster.use_wp_admin(f"replace_plugin={write_plugin_zip(tmp_path, 'fragile', '2.0', 'unknown_function();')}")
+    assert "unknown_function" in cluster.run("promote", "test", "main", code=1)
+    assert (read_status("main", "?fresh"), hash_served_code("main"), hash_files(cluster.source)) == (200, files, files)
+    assert "was changed in the wp-admin of test: fragile" in cluster.run("update", "--site", "test", code=3)
+
+
+def test_plugin_that_changed_on_both_sites_needs_a_decision(cluster: Cluster, published: Path, tmp_path: Path) -> None:
+    cluster.add_plugin("shared", "1.0")
+    cluster.start_again()
+    publish_plugin(published, "shared", "2.0")
+    cluster.use_wp_admin(f"replace_plugin={write_plugin_zip(tmp_path, 'shared', '2.0', '// edited')}")
+    cluster.add_plugin("shared", "1.1")
+    assert "plugin shared 1.0 → 1.1" in cluster.run("update", "--dry")
+    cluster.run("update")
+    assert "shared has changed on both sites" in cluster.run("promote", "test", "main", code=3)
+    output = cluster.run("promote", "test", "main", "--overwrite", "shared")
+    assert "plugin shared 1.1 → 2.0 (DIFFERS from wordpress.org's in shared.php)" in output
+    assert "// edited" in (cluster.source / PLUGINS / "shared/shared.php").read_text()
+
+
+def test_unfinished_or_forbidden_change_is_dropped_whole(cluster: Cluster, tmp_path: Path) -> None:
+    # This ends PHP after it has put the plugin's files in place, and before they are saved.
+    (cluster.source / "wp-content/mu-plugins/crash.php").write_text(
+        "<?php add_action('all', fn ($hook) => $hook === 'upgrader_post_install' "
+        "&& is_dir(WP_PLUGIN_DIR . '/half') && posix_kill(getmypid(), 9));"
+    )
+    cluster.start_again()
+    before, listing = hash_served_code("test"), f"ls {working_copy.get_folder(ROOTS['test'])}/{PLUGINS}"
+    odd = write_plugin_zip(tmp_path, "odd", "1.0", **{"invisible\u200c.php": "<?php"})
+    assert "could not be saved, and is undone" in cluster.use_wp_admin(f"upload_plugin={odd}")
+    assert "installed successfully" not in cluster.use_wp_admin(
+        f"upload_plugin={write_plugin_zip(tmp_path, 'half', '1.0')}"
+    )
+    nodes.wait_until(
+        lambda: {"odd", "half"}.isdisjoint(nodes.on(nodes.find_active_node(), listing).split()), 30, "they are dropped"
+    )
+    assert hash_served_code("test") == before
+    (cluster.source / "wp-content/mu-plugins/crash.php").unlink()
+
+
+def test_only_the_staging_site_writes_its_code_and_it_reaches_nothing_of_the_live_site(cluster: Cluster) -> None:
+    live_code, config = get_document_root(ROOTS["main"]), f"{ROOTS['main']}/.webha-site/wp-config.php"
+    probe = f"""echo json_encode([
+        is_writable('{working_copy.get_folder(ROOTS["test"])}/index.php'), is_writable('{live_code}/{PLUGINS}'),
+        is_readable('{live_code}/index.php'), is_readable('{config}'), is_writable('/run/webha/editor@test.sock'),
+        (bool) @fsockopen('{nodes.ADDRESSES["nodoha2"]}', 22, timeout: 2),
+    ]);"""
+    assert json.loads(run_php("test", probe)) == [True, False, False, False, True, False]
+    assert json.loads(run_php("main", probe))[:5] == [False, False, True, True, False]
+    assert (
+        run_wordpress("test", "echo implode(' ', $wpdb->get_col('SHOW DATABASES'));") == "information_schema site_test"
+    )
+    dashboard = cluster.use_wp_admin("view=plugins.php", host=nodes.VIP)
+    assert f"on the staging site: {HOSTS['test']}" in dashboard
+    assert "Delete" not in dashboard
+
+
+def test_deleted_page_and_its_image_come_back_from_a_restore_point(cluster: Cluster, tmp_path: Path) -> None:
+    cluster.start_again()
+    created = run_wordpress(
+        "main",
+        f"""$file = wp_upload_bits('año 1.png', null, base64_decode('{PIXEL}'));
+        $image = wp_insert_attachment(['post_title' => 'Logo', 'post_mime_type' => 'image/png'], $file['file']);
+        $page = wp_insert_post(['post_title' => 'Prices', 'post_status' => 'publish', 'tags_input' => ['offers'],
+            'meta_input' => ['_thumbnail_id' => $image, 'links' => ['//' . '{cluster.folder.settings["server_name"]}/a']]]);
+        wp_insert_comment(['comment_post_ID' => $page, 'comment_content' => "It's 5 €"]);
+        echo "$page $image";""",
+    )
+    page, image = created.split()
+    describe = (
+        f"echo json_encode([get_post({page}), get_post_meta({page}), wp_get_post_tags({page}), "
+        f"get_comments(['post_id' => {page}]), get_post({image}), @md5_file(get_attached_file({image}))]);"
+    )
+    original = run_wordpress("main", describe)
+    cluster.run("backup", "--site", "main")
+    later = run_wordpress(
+        "main",
+        f"wp_delete_post({page}, true); wp_delete_attachment({image}, true); "
+        "echo wp_insert_post(['post_title' => 'Later', 'post_status' => 'publish']);",
+    )
+
+    cluster.run("copy", "main", "test", "--point", "latest", "--no-before")
+    assert re.search(rf"{page} post, publish: Prices", cluster.run("undelete", "test", "main"))
+    cluster.run("undelete", "test", "main", "--post", page)
+    assert run_wordpress("main", describe) == original
+    assert run_wordpress("main", f"echo get_the_title({later});") == "Later"
+    assert "lacks nothing" in cluster.run("undelete", "test", "main", "--post", page)
+
+    cluster.run("export", "--point", "latest", "--to", str(tmp_path / "export"))
+    with tarfile.open(tmp_path / "export/files.tar.gz") as archive:
+        assert any(name.endswith("ano-1.png") for name in archive.getnames())
+    with tarfile.open(tmp_path / "export/code.tar.gz") as archive:
+        archive.extractall(tmp_path, filter="data")
+    assert hash_files(tmp_path / "site") == hash_files(cluster.source)
+
+
+def test_wordpress_itself_is_updated_in_wp_admin_and_promoted(
+    cluster: Cluster, published: Path, tmp_path: Path
+) -> None:
+    cluster.start_again()
+    core = shutil.copytree(cluster.source, tmp_path / "wordpress", ignore=shutil.ignore_patterns("wp-content"))
+    text = re.sub(r"(wp_version = ')[^']+", r"\g<1>99.1", (core / "wp-includes/version.php").read_text())
+    schema = int(re.findall(r"wp_db_version = (\d+)", text)[0]) + 1
+    (core / "wp-includes/version.php").write_text(re.sub(r"(?<=wp_db_version = )\d+", str(schema), text))
+    (core / "readme.html").touch()
+    shutil.make_archive(str(published / "release/wordpress-99.1"), "zip", tmp_path, "wordpress")
+    cluster.use_wp_admin("update_core=99.1")
+    assert "→ 99.1 (as on wordpress.org)" in cluster.run("promote", "test", "main")
+    for site in ROOTS:
+        assert run_wordpress(site, "echo $wp_version, ' ', get_option('db_version');") == f"99.1 {schema}"
