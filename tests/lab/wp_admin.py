@@ -74,7 +74,7 @@ class Administrator(Browser):
     def delete_plugin(self, name: str) -> None:
         self.read_page("/wp-admin/plugins.php")
         self.click(f"tr[data-plugin^='{name}'] a.delete")
-        self.wait_for(".plugin-deleted-tr, .notice-error.update-message")
+        self.wait_for(".plugin-deleted-tr")
 
     def install_theme(self, name: str) -> None:
         self.read_page(f"/wp-admin/theme-install.php?search={name}")

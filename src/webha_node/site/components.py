@@ -5,9 +5,10 @@ import json
 import re
 import stat
 from collections.abc import Mapping
+from functools import cache
 from posixpath import join
 
-from webha_node.site.apps import DRUPAL, WORDPRESS, App
+from webha_node.site.apps import APPS, DRUPAL, WORDPRESS, App
 from webha_node.site.file_list import Entry
 from webha_node.site.layout import BUNDLED_SHARED_DIR
 
@@ -15,7 +16,7 @@ CORE = "core"
 LANGUAGES_DIR = "languages"
 # The entries at the top of WordPress's zip file, other than wp-content.
 WORDPRESS_CORE_ENTRY = re.compile(
-    rf"(?!wp-config(?!-sample\.php))({WORDPRESS.entry_points})|wp-admin|wp-includes|readme\.html|license\.txt"
+    rf"(?!wp-config(?!-sample\.php(?:/|$)))({WORDPRESS.entry_points})|wp-admin|wp-includes|readme\.html|license\.txt"
 )
 
 Checksums = dict[str, str]  # the SHA-256 of each file, by its path in the release
@@ -32,18 +33,19 @@ def list_checksums(entries: Mapping[str, Entry]) -> Checksums:
 
 def find_component(path: str, app: App, docroot: str) -> str:
     """Return CORE, or the path of the extension that has ``path``, or "". Each file of a translation is a component."""
-    if re.match(r"vendor/[^/]+/[^/]+/", path):
-        return "/".join(path.split("/")[:3])
-    prefix = join(docroot, "")
-    served = path.removeprefix(prefix) if path.startswith(prefix) else ""
-    for folder in app.added:
-        if served.startswith(f"{folder}/"):
-            names = served.removeprefix(f"{folder}/").split("/")
-            depth = 2 if app is DRUPAL and names[0] in ("contrib", "custom") else 1
-            return path if folder.endswith(LANGUAGES_DIR) else join(prefix, folder, *names[:depth])
-    top = served.partition("/")[0]
-    is_core = WORDPRESS_CORE_ENTRY.fullmatch(top) if app is WORDPRESS else app.sign.startswith(f"{top}/")
-    return CORE if is_core else ""
+    match = _compile_pattern(app.name, docroot).match(path)
+    return "" if match is None else CORE if match[CORE] else match[0]
+
+
+@cache
+def _compile_pattern(app_name: str, docroot: str) -> re.Pattern[str]:
+    app, group = APPS[app_name], "(?:contrib/|custom/)?" if app_name == DRUPAL.name else ""
+    extensions = [
+        f"{folder}/.+" if folder.endswith(LANGUAGES_DIR) else f"{folder}/{group}[^/]+" for folder in app.added
+    ]
+    core = WORDPRESS_CORE_ENTRY.pattern if app is WORDPRESS else re.escape(app.sign.partition("/")[0]) + "(?=/)"
+    served = "|".join([*extensions, f"(?P<{CORE}>{core})(?=/|$)"])
+    return re.compile(rf"vendor/[^/]+/[^/]+(?=/)|{re.escape(join(docroot, ''))}(?:{served})", re.DOTALL)
 
 
 def group_files(checksums: Checksums, app: App, docroot: str) -> dict[str, Checksums]:

@@ -69,7 +69,7 @@ def build_tree(
             for path, entry in entries.items():
                 target = f"{into}/{path}"
                 if stat.S_ISDIR(entry.mode):
-                    Path(target).mkdir(stat.S_IMODE(entry.mode))
+                    Path(target).mkdir(stat.S_IMODE(entry.mode), exist_ok=True)
                 elif stat.S_ISLNK(entry.mode):
                     symlinks.append((Path(target), entry.content))
                 elif not donor.try_link(path, entry, target):

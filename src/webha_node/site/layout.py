@@ -20,6 +20,7 @@ import os
 from collections.abc import Iterable
 from pathlib import Path
 from typing import Any
+from uuid import uuid4
 
 from webha_node.site import apps
 from webha_node.system.files import write_atomically
@@ -197,9 +198,7 @@ def get_current_link_target(root: Path, release: str) -> str:
 
 def replace_symlink(path: Path, link_target: str) -> None:
     """Create or replace a symlink atomically."""
-    new_link = path.with_name(
-        f"{path.name}.webha-new" if path.name.startswith(".webha") else f".webha-link-{path.name}"
-    )
-    new_link.unlink(missing_ok=True)
+    # Gluster's client may remember a name for minutes after a rename, and then refuse to create it again.
+    new_link = path.with_name(f".webha-link-{uuid4().hex}")
     new_link.symlink_to(link_target)
     new_link.rename(path)

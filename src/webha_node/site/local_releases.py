@@ -36,7 +36,6 @@ PROGRESS_FILE = Path("/run/webha/release.percent")  # exists while a release is 
 _PROGRESS_INTERVAL_SECONDS = 2.0
 _CHUNK_BYTES = 1 << 20
 CHANGES_SUFFIX = ".changes.tar.gz"
-_MAX_CHANGED_SHARE = 0.2  # of the full archive's size; beyond it, a release gets a full archive of its own
 CHECKSUM_KEY = "tar"  # in the metadata on the volume and the disk: the checksum of the archive, or a difference's list
 
 
@@ -74,11 +73,11 @@ def is_on_local_disk(root: Path, release: str) -> bool:
         return True
 
 
-def publish_to_volume(root: Path, release: str, known: FileList, base: str = "") -> str:
+def publish_to_volume(root: Path, release: str, known: FileList, base: str, max_share: float) -> str:
     """Store a release from the local disk on the volume, and return the checksum that identifies it.
 
-    It is stored as a difference if it is similar to the release ``base``. ``known`` has checksums that need not be
-    computed again. The local copy is marked as complete.
+    It is stored as a difference from the release ``base`` if the changes are at most ``max_share`` of its archive.
+    ``known`` has checksums that need not be computed again. The local copy is marked as complete.
     """
     release_dir, archive = layout.get_local_dir(root) / release, get_archive_path(root, release)
     flusher = ThreadPoolExecutor(1)  # flushes the release's files while they are packed
@@ -92,8 +91,8 @@ def publish_to_volume(root: Path, release: str, known: FileList, base: str = "")
         if not (entry.matches(base_entries.get(path)) and base_entries[path].is_in_base)
     }
     is_difference = bool(base_entries) and (
-        sum((release_dir / path).lstat().st_size for path, entry in changed.items() if stat.S_ISREG(entry.mode))
-        <= _MAX_CHANGED_SHARE * get_archive_path(root, base).stat().st_size
+        sum(os.lstat(f"{release_dir}/{path}").st_size for path, entry in changed.items() if stat.S_ISREG(entry.mode))
+        <= max_share * get_archive_path(root, base).stat().st_size
     )
     for leftover in list_archives(root, release):
         leftover.unlink(missing_ok=True)

@@ -22,6 +22,7 @@ KEEP_DISCARDED_DAYS, _DISCARDED_PREFIX = 30, "discarded-"  # for the dump of the
 UNDONE_SUFFIX = ".undone"  # of an empty file that exists if the last update to a release has failed
 UNDONE_DUMP_SUFFIX = ".undone.sql.gz"  # of the dump from before a failed update to a release
 EDITS_SUFFIX = ".edits"  # see webha_node.site.editing.record
+MAX_CHANGED_SHARE = 0.2  # of the full archive's size; beyond it, a release gets a full archive of its own
 COPY_KEY = "copy_of"  # in the metadata of a release that is an exact copy of another site's: that site's name
 
 Filler = Callable[[Path], file_list.FileList]  # returns the checksums that it knows
@@ -39,18 +40,27 @@ def add_release(root: Path, archive: Path, release: str, metadata: dict[str, Any
     build_release(root, release, metadata, base, unpack)
 
 
-def build_release(root: Path, release: str, metadata: dict[str, Any], base: str, fill: Filler) -> None:
-    """Add a release whose directory ``fill`` fills, unless it exists. ``base`` may name a similar release."""
+def build_release(
+    root: Path, release: str, metadata: dict[str, Any], base: str, fill: Filler, *, max_share: float = MAX_CHANGED_SHARE
+) -> None:
+    """Add a release whose directory ``fill`` fills, unless it exists.
+
+    It is stored as a difference from the release ``base``, if that is at most ``max_share`` of its archive's size.
+    """
     if is_release_on_volume(root, release):
         return
     local_releases.remove_incomplete_archives(root)
     if base:
         local_releases.ensure_local_copy(root, base)
     with local_releases.lock_local_disk(root):
-        _fill_and_complete(root, fill, release, metadata, base)
+        known = _fill_directory(root, fill, release, metadata)
+        digest = local_releases.publish_to_volume(root, release, known, base, max_share)
+        metadata = metadata | {local_releases.CHECKSUM_KEY: digest, "format": file_list.FORMAT}
+        metadata = metadata | {file_list.PROGRAM_DIGEST_KEY: read_program_digest(root, release)}
+        layout.write_release_metadata(root, release, metadata)
 
 
-def _fill_and_complete(root: Path, fill: Filler, release: str, metadata: dict[str, Any], base: str) -> None:
+def _fill_directory(root: Path, fill: Filler, release: str, metadata: dict[str, Any]) -> file_list.FileList:
     release_dir = layout.get_release_dir(root, release)
     partial_dir = release_dir.with_name(f".{release}.part")
     partial_dir.mkdir()  # the lock has removed an earlier one, and removes this one after a failure
@@ -69,10 +79,7 @@ def _fill_and_complete(root: Path, fill: Filler, release: str, metadata: dict[st
     layout.link_shared_paths(root, release)
     if COPY_KEY not in metadata:
         copy_current_extensions(root, release_dir, str(metadata.get("archive", "")))
-    digest = local_releases.publish_to_volume(root, release, known, base)
-    metadata = metadata | {local_releases.CHECKSUM_KEY: digest, "format": file_list.FORMAT}
-    metadata = metadata | {file_list.PROGRAM_DIGEST_KEY: read_program_digest(root, release)}
-    layout.write_release_metadata(root, release, metadata)
+    return known
 
 
 def _unpack_release(archive: Path, partial_dir: Path) -> file_list.FileList:
@@ -92,13 +99,13 @@ def _unpack_difference(root: Path, archive: Path, base: str, partial_dir: Path) 
         entries |= {
             path: donor.entries[path] for path, entry in entries.items() if S_ISREG(entry.mode) and not entry.content
         }
-        build_from_base(root, entries, Path(uploaded), base, partial_dir)
+        build_from_base(root, entries, base, partial_dir, Path(uploaded))
     return entries
 
 
-def build_from_base(root: Path, entries: file_list.FileList, changed: Path, base: str, into: Path) -> None:
-    """Create ``entries`` from the files of the release ``base``, and by moving those in the folder ``changed``."""
-    sources = [changed, *local_releases.list_archives(root, base)]
+def build_from_base(root: Path, entries: file_list.FileList, base: str, into: Path, *changed: Path) -> None:
+    """Create ``entries`` from the files of the release ``base``, and by moving those in the folders ``changed``."""
+    sources = [*changed, *local_releases.list_archives(root, base)]
     native_tar.create_symlinks(into, hard_links.build_tree(entries, into, hard_links.Donor(root, base), sources))
 
 

@@ -6,6 +6,7 @@ import shutil
 from collections.abc import Iterable, Sequence
 from pathlib import Path
 from typing import Any
+from uuid import uuid4
 
 from webha_node import protocol
 from webha_node.bricks.listing import open_file
@@ -71,7 +72,7 @@ def _copy_missing_files(source: Site, target: Site, names: Iterable[object], *, 
                 count += is_missing
                 if is_missing and not is_dry:
                     copy.parent.mkdir(parents=True, exist_ok=True)
-                    with (partial_path := copy.with_name(".webha-undelete.part")).open("wb") as file:
+                    with (partial_path := copy.with_name(f".webha-{uuid4().hex}")).open("xb") as file:
                         shutil.copyfileobj(original, file)
                     rename_durably(partial_path, copy)
     return count

@@ -2,6 +2,7 @@
 
 import hashlib
 import json
+import math
 import shutil
 import signal
 import stat
@@ -37,7 +38,7 @@ def save_changes(root: Path, working_copy: WorkingCopy, base: str) -> str:
     shutil.rmtree(snapshot, ignore_errors=True)
     snapshot.mkdir(mode=0o700)
     try:
-        new = working_copy.take_snapshot(base, old, snapshot)
+        new, copied = working_copy.take_snapshot(base, old, snapshot)
         if list_checksums(new) == list_checksums(old):
             return base
         digest = hashlib.sha256(json.dumps([base, list_checksums(new)]).encode()).hexdigest()
@@ -50,8 +51,11 @@ def save_changes(root: Path, working_copy: WorkingCopy, base: str) -> str:
             record.write_edits(root, release, record.add_changes(record.read_edits(root, base), old, new, docroot))
             # Each release gets its own links to the volume.
             entries = {path: entry for path, entry in new.items() if not entry.content.startswith("/")}
-            fill = partial(_fill_release, root, entries, snapshot, base)
-            release_store.build_release(root, release, metadata | {"app": WORDPRESS.name}, base, fill)
+            fill = partial(_fill_release, root, entries, copied, base)
+            # A new full archive would keep the administrator waiting.
+            release_store.build_release(
+                root, release, metadata | {"app": WORDPRESS.name}, base, fill, max_share=math.inf
+            )
             change.switch_without_checks(root, base, release)
             # PHP runs in the working copy, so neither its caches nor Apache's have to be emptied.
             web_server.record_served_release(root)
@@ -73,8 +77,11 @@ def _read_version(entries: FileList, docroot: str, folders: list[Path]) -> str:
     raise ChangeError(f"{WORDPRESS.sign} names no version")
 
 
-def _fill_release(root: Path, entries: FileList, snapshot: Path, base: str, folder: Path) -> FileList:
-    release_store.build_from_base(root, entries, snapshot, base, folder)
+def _fill_release(root: Path, entries: FileList, copied: set[str], base: str, folder: Path) -> FileList:
+    """Make the snapshot, which has the files ``copied``, the release's folder, and add the other entries."""
+    (layout.get_local_dir(root) / _SNAPSHOT_DIR).replace(folder)
+    release_store.build_from_base(root, {path: entries[path] for path in entries if path not in copied}, base, folder)
+    folder.chmod(0o755)
     with _limit_rule_time():  # each node's docroot keeper will evaluate the same patterns
         list(php_sources.find_sources(folder))
     return entries

@@ -62,6 +62,9 @@ class WorkingCopy:
             for path, entry in file_list.scan_directory(release_dir, known).items()
             if path not in scratch and not path.startswith(layout.BUNDLED_SHARED_DIR)
         }
+        desired.setdefault(
+            join(docroot, "wp-content/languages"), _FOLDER
+        )  # WordPress creates it before a change begins
         self._folder.mkdir(exist_ok=True)
         shutil.chown(self._folder, self._account.pw_uid, self._account.pw_gid)
         with self._use_site_rights():
@@ -72,10 +75,10 @@ class WorkingCopy:
         self._checksums = {signature: desired[path].content for path, signature in intact.items()}
         files.write_atomically(self._checksums_file, json.dumps(self._checksums), 0o600)
 
-    def take_snapshot(self, release: str, base: FileList, into: Path) -> FileList:
+    def take_snapshot(self, release: str, base: FileList, into: Path) -> tuple[FileList, set[str]]:
         """Return the list of the release ``base`` with the working copy's core, plugins, themes and translations.
 
-        The files that may differ from the release's are copied to root's folder ``into``.
+        The files that may differ from the release's are copied to root's folder ``into``. Their paths are returned too.
         """
         docroot = record.find_docroot(self._root, release)
         links = {
@@ -95,7 +98,9 @@ class WorkingCopy:
         unknown = {
             path: status.st_size
             for path, status in found.items()
-            if stat.S_ISREG(status.st_mode) and self._checksums.get(_sign(status)) != base.get(path, _FOLDER).content
+            if stat.S_ISREG(status.st_mode)
+            and self._checksums.get(_sign(status)) != base.get(path, _FOLDER).content
+            and not UNSAVED_NAME.fullmatch(basename(path))
         }
         if sum(unknown.values()) > MAX_BYTES:
             raise ChangeError(f"the changed files have more than {MAX_BYTES >> 30} GB")
@@ -112,12 +117,10 @@ class WorkingCopy:
             elif stat.S_ISDIR(status.st_mode):
                 entries[path] = _FOLDER
             elif stat.S_ISREG(status.st_mode):
-                checksum = self._copy_out(path, status, into) if path in unknown else base[path].content
-                is_unchanged = path in base and base[path].content == checksum
-                entries[path] = base[path] if is_unchanged else Entry(stat.S_IFREG | 0o644, checksum)
+                entries[path] = self._copy_out(path, status, into, base.get(path)) if path in unknown else base[path]
             elif path in base and stat.S_ISLNK(base[path].mode):
                 entries[path] = base[path]
-        return _sort_without_orphans(entries)
+        return _sort_without_orphans(entries), set(unknown)
 
     def _use_site_rights(self) -> AbstractContextManager[None]:
         return files.use_file_ids(self._account.pw_uid, self._account.pw_gid)
@@ -189,19 +192,21 @@ class WorkingCopy:
                 os.fchmod(copy.fileno(), stat.S_IMODE(entry.mode))
         return _sign(target.lstat())
 
-    def _copy_out(self, path: str, status: os.stat_result, into: Path) -> str:
-        """Copy at most the size in ``status`` of a file to the folder ``into``, and return its checksum."""
-        target, digest = Path(f"{into}/{path}"), hashlib.sha256()
-        target.parent.mkdir(parents=True, exist_ok=True)
+    def _copy_out(self, path: str, status: os.stat_result, into: Path, former: Entry | None) -> Entry:
+        """Copy at most the size in ``status`` of a file to the folder ``into``, and return its entry."""
+        digest, size = hashlib.sha256(), status.st_size
+        os.makedirs(f"{into}/{dirname(path)}", exist_ok=True)  # noqa: PTH103 (Path is slow for thousands of files)
         with self._use_site_rights():
             source = open_file(f"{self._folder}/{path}")
-        with source, target.open("xb") as copy:
-            for offset in range(0, status.st_size, _CHUNK_BYTES):
-                chunk = source.read(min(_CHUNK_BYTES, status.st_size - offset))
+        with source, open(f"{into}/{path}", "xb") as copy:  # noqa: PTH123
+            while chunk := source.read(min(_CHUNK_BYTES, size - copy.tell())):
                 digest.update(chunk)
                 copy.write(chunk)
-        self._checksums[_sign(status)] = digest.hexdigest()
-        return digest.hexdigest()
+            checksum = self._checksums[_sign(status)] = digest.hexdigest()
+            is_unchanged = former and stat.S_ISREG(former.mode) and former.content == checksum
+            entry = former if former and is_unchanged else Entry(stat.S_IFREG | 0o644, checksum)
+            os.fchmod(copy.fileno(), stat.S_IMODE(entry.mode))
+        return entry
 
 
 def _sign(status: os.stat_result) -> str:
