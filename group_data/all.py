@@ -679,8 +679,8 @@ drupal_profile = "standard"
 # The language of a new site, such as "es" for Drupal or "es_ES" for WordPress. None: English.
 site_language = None
 
-# The site's title.
-site_title = "Servidor Web HA"
+# The title of a new site. None: its server_name.
+site_title = None
 
 # The administrator's user name. The password is in secrets/drupal_admin_password.
 site_admin = "admin"

@@ -4,7 +4,7 @@ It ends the site's processes and scheduled jobs, empties its sessions and compil
 database password. Visitors get 503 meanwhile. It lists what you must check yourself, and deletes no upload.
 
 Options:
-    --data site=NAME          the site, if there are several
+    --data site=NAME          the site; needed with several live sites
     --data confirm=CLUSTER    the cluster's name, to confirm that everybody is logged out and the salts change
     --data closed=True        keep the site closed until you run this again without this option
 

@@ -4,7 +4,7 @@ The site stays closed across failovers, deploys and restores, until you open it.
 affected, and wp, drush, update and backup keep working.
 
 Options:
-    --data site=NAME       the site, if there are several
+    --data site=NAME       the site; needed with several live sites
     --data message=TEXT    what the page says
 
 See docs/maintenance.md.

@@ -1,7 +1,7 @@
 """Run the site's own drush on the active node, as the site's user.
 
 Options:
-    --data site=NAME      the site, if there are several
+    --data site=NAME      the site; needed with several live sites
     --data run=COMMAND    the drush command and its arguments, in quotes
 
 See docs/plugins.md.

@@ -1,7 +1,7 @@
 """Export the site's code, database and uploads to the control machine.
 
 Options:
-    --data site=NAME     the site, if there are several
+    --data site=NAME     the site; needed with several live sites
     --data to=FOLDER     the directory to write to (required)
     --data point=ID      export this restore point, or latest, instead of the running site (see webha points)
     --data until=TIME    export the site as it was at a second, such as "2026-11-25 12:00:00"; needs galera_binlog

@@ -6,7 +6,7 @@ With the option replace, the site is saved as a restore point, and its data beco
 A site that has never been live stays quiet until webha live.
 
 Options:
-    --data site=NAME          the site, if there are several
+    --data site=NAME          the site; needed with several live sites
     --data database=DUMP      the SQL dump to import
     --data files=ARCHIVE      the uploads to import, as an archive or a folder
     --data private=ARCHIVE    Drupal's private files, as an archive or a folder

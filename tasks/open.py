@@ -1,7 +1,7 @@
 """Open a site that you have closed.
 
 Options:
-    --data site=NAME    the site, if there are several
+    --data site=NAME    the site; needed with several live sites
 
 See docs/maintenance.md.
 """

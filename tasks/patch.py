@@ -4,7 +4,7 @@ WordPress downloads them on the active node, and this machine verifies them agai
 a new release, which is undone if it breaks a page. The core's name is wordpress. See docs/updates.md.
 
 Options:
-    --data site=NAME                 the site, if there are several
+    --data site=NAME                 the site; needed with several live sites
     --data only=NAME,NAME            update only these
     --data skip=NAME,NAME            update all but these
     --data accept=NAME,NAME          trust these without verification, such as paid plugins

@@ -3,7 +3,7 @@
 It first shows which point it takes. If a site exists and the confirmation is missing, it stops there.
 
 Options:
-    --data site=NAME                         the site, if there are several; or all, for a full restore
+    --data site=NAME                         the site, with several live sites; or all, for a full restore
     --data confirm=CLUSTER                   the cluster's name, to confirm that the current data is replaced
     --data point=ID                          the restore point; by default the newest regular one (see webha points)
     --data part=database|files|settings|all  restore only this part; all is the whole site, but without a deploy

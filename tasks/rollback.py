@@ -3,7 +3,7 @@
 If the update changed the database, the database is rolled back too.
 
 Options:
-    --data site=NAME          the site, if there are several
+    --data site=NAME          the site; needed with several live sites
     --data release=NAME       the release to activate; by default the previous one
     --data confirm=CLUSTER    the cluster's name, to confirm that the database is rolled back
 

@@ -4,7 +4,7 @@ The release is the one in the setting site_source, drupal_archive or drupal_vers
 fetched first. If the update fails or breaks a page, it is rolled back. See docs/deploy-code.md.
 
 Options:
-    --data site=NAME            the site, if there are several
+    --data site=NAME            the site; needed with several live sites
     --data downgrade=True       accept older versions of the core, plugins, modules or themes
     --data force=True           keep the volume's sites/ or wp-config.local.php, although the code changes them
     --data discard=True         discard what was changed in a staging site's wp-admin and not promoted

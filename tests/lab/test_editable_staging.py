@@ -60,7 +60,7 @@ class Cluster:
         return str(json.loads(process.stdout.splitlines()[-1])["text"])
 
     def start_again(self) -> None:
-        self.run("update")
+        self.run("update", "--downgrade")
         self.run("copy", "main", "test", "--discard", "--no-before")
 
     def add_plugin(self, name: str, version: str, code: str = "") -> None:

@@ -22,7 +22,7 @@ SOURCE_KEY = "key-live"
 ADDED_PLUGIN = "patched"  # plugin.php appends its name to the version of a release that has it
 _WORDPRESS = {"app": "wordpress", "site_source": str(SOURCE), "object_cache": True}
 FURTHER_SITES = {
-    STAGING: {"staging_of": LIVE, "server_name": HOSTS[STAGING]},
+    STAGING: {"staging_of": LIVE, "server_name": HOSTS[STAGING], "staging_editable": True},
     OTHER: {**_WORDPRESS, "server_name": HOSTS[OTHER]},
 }
 

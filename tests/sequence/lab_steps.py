@@ -18,6 +18,12 @@ from webha_node.system.sites import get_site_root
 _LOSE_CONTENT = 'touch -r "$0" /run/time && : > "$0" && touch -r /run/time "$0"'  # a newer file would be a real change
 
 
+def _run_php(site: str, code: str) -> str:
+    result = finish_command(start_command("wp", "--site", site, "eval", code))
+    assert result.code == 0, result.output
+    return result.output
+
+
 class LabSequence(Sequence):
     """A sequence with the commands in :data:`tests.sequence.plan.LAB_COMMANDS`."""
 
@@ -69,6 +75,32 @@ class LabSequence(Sequence):
             publish_plugin(folder, plugin, "1.0")
             result = self.run(LIVE, "patch", "--site", LIVE, "--add-plugin", plugin)
         self._switch_release(LIVE, replace(release, version=f"{release.version}+{plugin}"), result, "")
+
+    def promote_edit(self, _name: str, number: int) -> None:
+        """Add a plugin on the editable staging site, and promote it. A copy must not discard it before."""
+        plugin = lab_folder.ADDED_PLUGIN
+        if self.sites[LIVE].content.release.version.endswith(plugin):
+            self.update(LIVE, number)
+        release = self.sites[LIVE].content.release
+        self.copy(STAGING, number)
+        self.driver.prepare_source(release, "")
+        _run_php(STAGING, f"mkdir($dir = WP_PLUGIN_DIR . '/{plugin}'); touch(\"$dir/{plugin}.php\");")
+        self.run(STAGING, "copy", LIVE, STAGING, codes=(REFUSED,))
+        result = self.run(LIVE, "promote", STAGING, LIVE)
+        self._switch_release(LIVE, replace(release, version=f"{release.version}+{plugin}"), result, "")
+        self.copy_content(STAGING, self.sites[LIVE].content, "--no-before")
+
+    def undelete(self, _name: str, _number: int) -> None:
+        """Delete a post, and bring it back through the staging site. A row that is written meanwhile must stay."""
+        title = self.make_value("title")
+        post = _run_php(LIVE, f"echo wp_insert_post(['post_title' => '{title}', 'post_status' => 'publish']);")
+        self.backup(LIVE, 0)
+        _run_php(LIVE, f"wp_delete_post({post}, true); get_post({post});")
+        point = self.points[-1]
+        self.write(LIVE, 0)
+        self.copy_content(STAGING, point.content, "--point", point.id)
+        self.run(LIVE, "undelete", STAGING, LIVE, "--post", post)
+        assert _run_php(LIVE, f"echo get_the_title({post});") == title
 
     def repair(self, name: str, number: int) -> None:
         """Empty the site's uploads on some bricks, and repair them. Between only two copies, the owner chooses."""

@@ -14,6 +14,7 @@ COMMANDS = (
         "restore-until",
         "undo",
         "copy",
+        "copy-point",
         "promote",
         "update",
         "update-with-commands",
@@ -23,7 +24,8 @@ COMMANDS = (
         "rotate",
     ),
 )
-LAB_COMMANDS = ("deploy", "maintenance", "toggle-site", "patch", "repair", "clean", "live")  # these need real nodes
+# These need real nodes.
+LAB_COMMANDS = ("deploy", "maintenance", "toggle-site", "patch", "promote-edit", "undelete", "repair", "clean", "live")
 INTERRUPTIBLE = ("restore", "restore-point", "restore-database", "copy", "update-with-commands", "import-again")
 
 Pair = tuple[str, str]

@@ -132,9 +132,24 @@ class Sequence:
             self._undo()
 
     def copy(self, name: str, _number: int) -> None:
-        site, origin = self.sites[name], self.sites[_get_partner(name)].content
-        result = self.run(name, "copy", _get_partner(name), name, *(CONFIRM if name == LIVE else ()), saves="copy")
-        self._remember_undo(name, result, "all", "")
+        self.copy_content(name, self.sites[_get_partner(name)].content)
+
+    def copy_point(self, name: str, number: int) -> None:
+        """Fill the site from one of its partner's restore points."""
+        if not (points := [point for point in self.points if point.site == _get_partner(name) and point.content]):
+            self.run(name, "copy", _get_partner(name), name, "--point", "abcdef01", *CONFIRM, codes=(REFUSED,))
+            return
+        point = points[number % len(points)]
+        self.copy_content(name, point.content, "--point", point.id)
+
+    def copy_content(self, name: str, origin: model.Content, *options: str) -> None:
+        site, saves = self.sites[name], "" if "--no-before" in options else "copy"
+        result = self.run(
+            name, "copy", _get_partner(name), name, *options, *(CONFIRM if name == LIVE else ()), saves=saves
+        )
+        self._undo = None
+        if saves:
+            self._remember_undo(name, result, "all", "")
         release = Release(origin.release.version, site.content.release.env)
         site.content = replace(deepcopy(origin), release=release, key=site.content.key)
         site.update, site.dumps = None, {}

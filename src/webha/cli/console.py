@@ -122,7 +122,7 @@ def _build_command(
     )
 
 
-def _build_site_option(description: str = "The site, if there are several.") -> click.Option:
+def _build_site_option(description: str = "The site; needed with several live sites.") -> click.Option:
     return click.Option(["--site"], metavar="NAME", help=description)
 
 

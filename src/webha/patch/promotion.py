@@ -28,7 +28,7 @@ from webha_node.site.components import CORE, Checksums, name_component
 from webha_node.site.file_list import read_list
 from webha_node.site.updates import downloads
 from webha_node.site.updates.script import clean_text
-from webha_node.system.hints import OptionHint
+from webha_node.system.hints import OptionHint, TaskHint
 
 Groups = Mapping[str, Checksums]  # the files of each component
 
@@ -100,7 +100,10 @@ def collect_edits(
     )
     chosen = select_components(result["edits"], staged, live, choice)
     if not chosen:
-        add_final_note(f"There is nothing to promote: {site.name} already has these changes, or you left them out.")
+        add_final_note(
+            f"There is nothing to promote: the changes were promoted before, or you left them out. "
+            f"{TaskHint('site', site=site.label)} deploys what is in site_source."
+        )
     else:
         open_running_code(folder, source)
         if CORE in chosen and source.data.wordpress_archive and wp_content.find_lone_content(source.folder):

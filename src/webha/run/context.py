@@ -27,7 +27,7 @@ validate_settings = inputs.validate_settings
 
 
 def get_site_settings() -> schema.Settings:
-    """Return the settings of the site that the run names; stop the run if there are several and it names none."""
+    """Return the settings of the site that the run names, or else of the only live one; otherwise stop the run."""
     return call_or_abort(get_settings().select_sites, get_site_option())[0]
 
 

@@ -56,6 +56,7 @@ ARGUMENTS = {
     "update": "--site-source release.tar.gz",
     "copy": f"main test --data {STAGING}",
     "promote": f"test main --data {STAGING}",
+    "undelete": f"test main --data app=wordpress --data {STAGING}",
     "patch": "--data app=wordpress",
     "upgrade": "",
     "erase": "--site blog --confirm hacloud --no-before",

@@ -12,7 +12,8 @@ from .table import COMMANDS, PROGRAMS, Cell, Outcome, create_folder, list_cells,
 from .table_nodes import DRUSH_OUTPUT, REASON, Fault
 
 COMMAND_BY_NAME = {command.name: command for command in COMMANDS}
-PARTLY_SIMULATED = ("import", "update", "patch", "export", "clean", "copy", "promote", "drill")  # only their start
+# Only their start is simulated.
+PARTLY_SIMULATED = ("import", "update", "patch", "export", "clean", "copy", "promote", "undelete", "drill")
 SINGLE_SURVIVOR = "this task is for a single surviving node"
 
 

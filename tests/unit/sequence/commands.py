@@ -105,12 +105,14 @@ class Command:
         is_live = self._site.name == LIVE
         if is_live:
             self._require_confirmation()
-        request = self._plan_copy()
+        request, point = self._plan_copy(), self._options.point or ""
         confirm = CLUSTER if is_live else ""
-        command = TaskHint("copy_site", origin=request.source, to=self._site.name, confirm=confirm).line
-        release = self._send(request)[-1]
-        self._send(protocol.FetchRelease(release))
-        data = protocol.CopyData(request.source, request.release, release, "", "", command, save_first=True)
+        command = TaskHint("copy_site", origin=request.source, to=self._site.name, point=point, confirm=confirm).line
+        if release := "" if point else self._send(request)[-1]:
+            self._send(protocol.FetchRelease(release))
+        data = protocol.CopyData(
+            request.source, request.release, release, "", "", command, save_first=True, point=point
+        )
         self._set_restore_undo(self._send(data))
         self._send(protocol.ServeCurrentRelease())
         self._prune_releases()
