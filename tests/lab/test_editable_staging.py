@@ -74,9 +74,13 @@ def run_wordpress(site: str, code: str) -> str:
     return run_php(site, f"{load} require_once ABSPATH . 'wp-admin/includes/admin.php'; {code}")
 
 
-def hash_served_code(site: str, node: str = "") -> dict[str, str]:
-    command = f"cd $(readlink {ROOTS[site]}/.webha-current) && find . -path './.sites' -prune -o -type f -exec sha256sum {{}} +"
-    lines = nodes.on(node or nodes.find_active_node(), command).splitlines()
+def find_code_files(site: str, action: str) -> str:
+    """Return the command that runs one of find's actions for the files of a site's release."""
+    return f"cd $(readlink {ROOTS[site]}/.webha-current) && find . -path ./.sites -prune -o -type f {action}"
+
+
+def hash_served_code(site: str) -> dict[str, str]:
+    lines = nodes.on(nodes.find_active_node(), find_code_files(site, "-exec sha256sum {} +")).splitlines()
     return {line[68:]: line[:64] for line in lines}
 
 
@@ -99,7 +103,7 @@ def cluster(published: Path, tmp_path_factory: pytest.TempPathFactory) -> Cluste
         nodes.erase_site()
         run_site_steps()
         source = tmp_path_factory.mktemp("source")
-        pack = f"cd $(readlink {ROOTS['main']}/.webha-current) && find . -path './.*' -prune -o -type f -print0 | tar --null -T - -c"
+        pack = find_code_files("main", "-print0 | tar --null --hard-dereference -T - -c")
         packed = subprocess.run(access.build_ssh_command("nodoha", pack), capture_output=True, check=True).stdout
         subprocess.run(["tar", "-xC", source], input=packed, check=True)
         settings = (f"site_source={source}", f"further_sites={json.dumps({'test': STAGING})}", "update_checks=False")
@@ -163,7 +167,7 @@ def test_changes_from_wp_admin_survive_a_power_cut_and_exactly_those_go_live(
         *("plugins/paid/style.css", "themes/plain/index.php", "themes/plain/style.css"),
         *(f"languages/{name}" for name in translation),
     }
-    assert "the release" not in cluster.run("update").partition("Results:")[2]
+    assert "runs on" not in cluster.run("update")
     assert hash_served_code("main") == after
     assert "There is nothing to promote" in cluster.run("promote", "test", "main")
     cluster.run("copy", "main", "test", "--no-before")
@@ -198,7 +202,7 @@ def test_unfinished_or_forbidden_change_is_dropped_whole(cluster: Cluster, tmp_p
     # This ends PHP after it has put the plugin's files in place, and before they are saved.
     (cluster.source / "wp-content/mu-plugins/crash.php").write_text(
         "<?php add_action('all', fn ($hook) => $hook === 'upgrader_post_install' "
-        "&& is_dir(WP_PLUGIN_DIR . '/half') && posix_kill(getmypid(), 9));"
+        "&& is_dir(WP_PLUGIN_DIR . '/half') && exit);"
     )
     cluster.start_again()
     before, listing = hash_served_code("test"), f"ls {working_copy.get_folder(ROOTS['test'])}/{PLUGINS}"
@@ -233,12 +237,13 @@ def test_only_the_staging_site_writes_its_code_and_it_reaches_nothing_of_the_liv
 
 def test_deleted_page_and_its_image_come_back_from_a_restore_point(cluster: Cluster, tmp_path: Path) -> None:
     cluster.start_again()
+    host = cluster.folder.settings["server_name"]
     created = run_wordpress(
         "main",
         f"""$file = wp_upload_bits('año 1.png', null, base64_decode('{PIXEL}'));
         $image = wp_insert_attachment(['post_title' => 'Logo', 'post_mime_type' => 'image/png'], $file['file']);
         $page = wp_insert_post(['post_title' => 'Prices', 'post_status' => 'publish', 'tags_input' => ['offers'],
-            'meta_input' => ['_thumbnail_id' => $image, 'links' => ['//' . '{cluster.folder.settings["server_name"]}/a']]]);
+            'meta_input' => ['_thumbnail_id' => $image, 'links' => ['//{host}/a']]]);
         wp_insert_comment(['comment_post_ID' => $page, 'comment_content' => "It's 5 €"]);
         echo "$page $image";""",
     )

@@ -144,9 +144,8 @@ class Sequence:
 
     def copy_content(self, name: str, origin: model.Content, *options: str) -> None:
         site, saves = self.sites[name], "" if "--no-before" in options else "copy"
-        result = self.run(
-            name, "copy", _get_partner(name), name, *options, *(CONFIRM if name == LIVE else ()), saves=saves
-        )
+        options += CONFIRM if name == LIVE else ()
+        result = self.run(name, "copy", _get_partner(name), name, *options, saves=saves)
         self._undo = None
         if saves:
             self._remember_undo(name, result, "all", "")

@@ -140,7 +140,8 @@ def create_sparse_file(code: Path) -> None:
     ],
     ids=["size", "depth", "newline", "hidden .git", "not UTF-8", "no core", "version", "slow pattern"],
 )
-def test_harmful_change_is_refused_and_dropped(root, session, code, change, message, monkeypatch):
+def test_harmful_change_is_refused_and_dropped(root, session, change, message, monkeypatch):
+    code = working_copy.get_folder(root)
     monkeypatch.setattr(saving, "_RULE_SECONDS", 1)
     change(code)
     with pytest.raises(ChangeError, match=message):
