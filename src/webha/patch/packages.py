@@ -136,19 +136,26 @@ def hash_files(path: Path) -> dict[str, str]:
 def list_unpublished_files(package: Package, files: Checksums, server: str) -> list[str] | None:
     """Return the names in which ``files`` differ from wordpress.org's, or None if it lacks the package.
 
-    Files that wp-admin does not save may be missing, and so may the core's wp-content. Raises PackageError.
+    Files that wp-admin does not save may be missing. Raises PackageError.
     """
     original = create_scratch_folder() / "original"
     try:
         if not any(download_package(f"{server.rstrip('/')}/{path}", original) for path in package.url_paths):
             return None
-        return [
-            name
-            for name in list_differences(hash_files(original), files)
-            if name in files or not (UNSAVED_NAME.fullmatch(Path(name).name) or name.startswith("wp-content/"))
-        ]
+        published = {
+            name: checksum
+            for name, checksum in hash_files(original).items()
+            if name in files or _is_saved_by_wp_admin(name, package)
+        }
+        return list_differences(published, files)
     finally:
         shutil.rmtree(original.parent)
+
+
+def _is_saved_by_wp_admin(name: str, package: Package) -> bool:
+    if package.kind == "core" and not package.language and not WORDPRESS_CORE_ENTRY.fullmatch(name.partition("/")[0]):
+        return False
+    return not any(map(UNSAVED_NAME.fullmatch, name.split("/")))
 
 
 def describe_doubt(package: Package, folder: Path, server: str) -> str:

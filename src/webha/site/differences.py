@@ -183,12 +183,10 @@ def announce_differences(
 ) -> None:
     """Show the differences while the run is prepared, each with the remark for its title. With remarks, show all."""
     shown = differences[:_MAX_LINES] if remarks is None else differences
-    logger.info("%s", heading)
-    for difference in shown:
-        remark = (remarks or {}).get(difference.title)
-        logger.info("    %s%s", difference, f" ({remark})" if remark else "")
+    lines = [f"{entry} ({remark})" if (remark := (remarks or {}).get(entry.title)) else str(entry) for entry in shown]
     if len(differences) > len(shown) or not differences:
-        logger.info("    %s", f"and {len(differences) - len(shown)} more" if differences else "no file of the code")
+        lines.append(f"and {len(differences) - len(shown)} more" if differences else "no file of the code")
+    logger.info("%s", "\n    ".join([heading, *lines]))
 
 
 def announce_update(site: ConfiguredSite, running: str, new: Code, *, keeps_extensions: bool = False) -> None:
