@@ -166,7 +166,8 @@ minimum_ram_mb = None
 minimum_disk_mb = 3000
 
 # True: check the ports, the MTU and the round-trip time between the nodes, before a node joins and every minute.
-# Set this to False if your network drops the test packets although the cluster works. See docs/network.md.
+# On OpenStack, a deploy also requests the site through the floating IP. Set this to False if your network drops
+# the test packets although the cluster works. See docs/network.md.
 network_checks = True
 
 # The maximum difference between the clocks of two nodes, in seconds.
@@ -729,6 +730,13 @@ backup_target = None
 
 # The SFTP server's public SSH host key, such as "ssh-ed25519 AAAA…".
 backup_host_key = None
+
+# The region of the S3 bucket, such as "eu-central-1". None: ask the server, which not every provider or key allows.
+backup_s3_region = None
+
+# Where S3 requests name the bucket: "path" for https://host/bucket, or "dns" for https://bucket.host. "auto" uses
+# "dns" for Amazon and Google, and "path" for all others.
+backup_s3_lookup = "auto"
 
 # True: the backup target refuses deletions, so the nodes do not try to remove old restore points or binary logs,
 # and backup_keep has no effect. See docs/append-only.md.

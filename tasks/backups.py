@@ -3,7 +3,7 @@
 Without backup_target, the repository is on the volume. A deploy also creates each site's first restore point.
 """
 
-from webha.backup import files, local_points, manifest, operations, validation
+from webha.backup import access, files, local_points, manifest, operations, validation
 from webha.deployment import run as deployment
 from webha.layers.lists import get_packages_by_layer
 from webha.machine import operations as machine
@@ -27,7 +27,7 @@ if context.is_cluster_node():
 
         names = context.list_run_names()
         credentials = files.build_credential_files(
-            data.repository, data.backup_host_key, append_only=data.backup_append_only
+            data.repository, data.backup_host_key, **access.build_option_variables(data)
         )
 
         if data.has_local_repository:

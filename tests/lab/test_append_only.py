@@ -14,9 +14,9 @@ from typing import Any
 import pytest
 
 from lab import network
+from lab.layout import GATEWAY
 from tests.faults.cluster_folder import ClusterFolder, Command
 from tests.lab.nodes import ADDRESSES, DOCROOT, ROOT, everywhere, on
-from tests.lab.test_backups_remote import GATEWAY
 from tests.lab.test_power_cuts import FOLDER
 from tests.rest_server import NEEDS_REST_SERVER, PASSWORD, RestServer, run_rest_server
 from webha.secrets.credentials import write_secret_file

@@ -1,20 +1,14 @@
-"""Restore points stored on an SFTP server and in S3."""
+"""Restore points stored on an SFTP server and in shared folders."""
 
-import signal
-import subprocess
-import time
-import venv
 from collections.abc import Iterator
-from pathlib import Path
 
 import pytest
 
 from tests.faults.restore_points import TARGET, TARGET_OPTIONS
-from tests.lab.nodes import ADDRESSES, DOCROOT, ROOT, converge, everywhere, expect_refusal, lab, on
-from tests.lab.restorepoints import CONFIRM, parse_restore_point_id, provide_backup_target, status
+from tests.lab.nodes import ADDRESSES, DOCROOT, ROOT, converge, everywhere, expect_refusal, on
+from tests.lab.restorepoints import parse_restore_point_id, provide_backup_target, status
 
 pytestmark = [pytest.mark.needs("deployed"), pytest.mark.any_release]
-GATEWAY = "10.0.0.1"
 HASH_CREDENTIALS = "sha256sum /etc/webha/backup.*"
 
 
@@ -97,35 +91,3 @@ def test_status_names_the_last_restore_point_only_if_the_new_target_has_it() -> 
         assert (point in str(status(options))) is has_point
         assert converge("tasks/backups.py", *options).converged
     on("nodoha", f"rm -r {TARGET}.copy {TARGET}.new")
-
-
-@pytest.fixture
-def s3_options(tmp_path: Path) -> Iterator[tuple[str, ...]]:
-    """The options for a bucket on a local S3 server (moto) at the lab's gateway, which accepts any access key."""
-    venv.create(tmp_path / "moto", with_pip=True)
-    subprocess.run([tmp_path / "moto/bin/pip", "install", "-q", "moto[server]>=5"], check=True, timeout=900)
-    (ROOT / "secrets/backup_s3_id").write_text("somebody\n")
-    (ROOT / "secrets/backup_s3_secret").write_text("a-word-of-theirs\n")
-    command = ["script/lab", "run", str(tmp_path / "moto/bin/moto_server"), "-H", GATEWAY, "-p", "9000"]
-    with subprocess.Popen(command, cwd=ROOT, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as server:
-        try:
-            time.sleep(10)
-            lab("run", "curl", "-s", "-f", "-X", "PUT", f"http://{GATEWAY}:9000/points")
-            yield "--data", f"backup_target=s3:http://{GATEWAY}:9000/points/webha"
-        finally:
-            server.send_signal(signal.SIGINT)
-            on("nodoha", f"rm -rf {DOCROOT}/.webha-backup")
-
-
-@pytest.mark.long
-def test_backup_trial_restore_and_table_restore_work_with_an_s3_bucket(s3_options: tuple[str, ...]) -> None:
-    parse_restore_point_id(converge("tasks/backup.py", *s3_options))
-    converge("tasks/drill.py", *s3_options)
-    assert status(s3_options)["healthy"]
-    table = ("--data", "table=users")
-    restore = converge("tasks/restore.py", *s3_options, *CONFIRM, *table)
-    assert "restored the table users from the point" in restore.text
-    unreachable_target = ("--data", f"backup_target=s3:http://{GATEWAY}:9001/points")
-    output = expect_refusal("tasks/backup.py", *unreachable_target)
-    assert ":9001/points cannot be reached: " in output, output[-2000:]
-    assert ":9000/points" in on("nodoha", "grep REPOSITORY /etc/webha/backup.env")

@@ -5,7 +5,7 @@ from urllib.parse import quote
 from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat, load_pem_private_key
 
-from webha.backup.manifest import ENVIRONMENT_PATH, KNOWN_HOSTS_PATH, REST_CERTIFICATE_PATH, SSH_KEY_PATH
+from webha.backup.manifest import CERTIFICATE_PATH, ENVIRONMENT_PATH, KNOWN_HOSTS_PATH, SSH_KEY_PATH
 from webha.backup.target import is_rest_target, is_s3_target, parse_sftp_target
 from webha.ground.manifest import MANAGED_HEADER
 from webha.ground.render import render
@@ -18,26 +18,54 @@ from webha.secrets.credentials import (
     write_secret_file,
 )
 from webha.secrets.keys import list_pem_blocks
-from webha_node.backup.repository import APPEND_ONLY_VARIABLE, REST_URL_VARIABLE, SFTP_COMMAND_VARIABLE
+from webha.settings.schema import Settings
+from webha_node.backup.repository import (
+    APPEND_ONLY_VARIABLE,
+    REST_URL_VARIABLE,
+    S3_LOOKUP_VARIABLE,
+    SFTP_COMMAND_VARIABLE,
+)
 
 SSH_KEY_SECRET_NAME = "backup_ssh_key"
 S3_SECRET_NAMES = {"AWS_ACCESS_KEY_ID": "backup_s3_id", "AWS_SECRET_ACCESS_KEY": "backup_s3_secret"}
-REST_PASSWORD_NAME, REST_CERTIFICATE_NAME = "backup_rest_password", "backup_rest_certificate"
+REST_PASSWORD_NAME = "backup_rest_password"
 _HEADER = f"# {MANAGED_HEADER} (tasks/backups.py)\n"
 
 
-def build_credentials(target: str, password: str, host_key: str | None, *, append_only: bool = False) -> dict[str, str]:
-    """Return the files with which restic opens ``target``, as a map of path to content. Raises ValueError."""
+def get_certificate_name(target: str) -> str | None:
+    """Return the name of the secret that can hold a private certificate of the target's server."""
+    return (
+        "backup_rest_certificate"
+        if is_rest_target(target)
+        else "backup_s3_certificate"
+        if is_s3_target(target)
+        else None
+    )
+
+
+def build_option_variables(data: Settings) -> dict[str, str]:
+    """Return the environment variables for the settings that describe the target."""
+    values = {
+        APPEND_ONLY_VARIABLE: "1" if data.backup_append_only else None,
+        "AWS_DEFAULT_REGION": data.backup_s3_region,
+        S3_LOOKUP_VARIABLE: None if data.backup_s3_lookup == "auto" else data.backup_s3_lookup,
+    }
+    return {name: value for name, value in values.items() if value}
+
+
+def build_credentials(target: str, password: str, host_key: str | None, **options: str) -> dict[str, str]:
+    """Return the files with which restic opens ``target``, as a map of path to content. Raises ValueError.
+
+    The ``options`` are those of :func:`build_option_variables`.
+    """
     variables, files = build_target_environment(target), build_ssh_files(target, host_key)
-    if is_rest_target(target) and (certificate := find_secret(REST_CERTIFICATE_NAME)):
+    if (name := get_certificate_name(target)) and (certificate := find_secret(name)):
         if not list_pem_blocks(certificate) or "PRIVATE KEY" in certificate:
-            raise ValueError(f"secrets/{REST_CERTIFICATE_NAME} must hold a certificate in PEM format, and no key")
-        files[REST_CERTIFICATE_PATH] = f"{_HEADER}{certificate}\n"
+            raise ValueError(f"secrets/{name} must hold a certificate in PEM format, and no key")
+        files[CERTIFICATE_PATH] = f"{_HEADER}{certificate}\n"
         # Go trusts this file in addition to those in /etc/ssl/certs (crypto/x509/root_unix.go).
-        variables["SSL_CERT_FILE"] = REST_CERTIFICATE_PATH
-    if append_only:
-        variables[APPEND_ONLY_VARIABLE] = "1"
-    environment = render("backup/backup.env.j2", target=target, password=password, more=variables)
+        variables["SSL_CERT_FILE"] = CERTIFICATE_PATH
+    environment = render("backup/backup.env.j2", target=target, password=password, more=variables | options)
     return {ENVIRONMENT_PATH: environment, **files}
 
 

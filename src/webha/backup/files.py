@@ -12,10 +12,10 @@ from webha_node import protocol
 _GATE_CONTENT = f"# {MANAGED_HEADER}: pages go through here"
 
 
-def build_credential_files(target: str, host_key: str | None, *, append_only: bool = False) -> list[File]:
+def build_credential_files(target: str, host_key: str | None, **options: str) -> list[File]:
     """Return restic's environment file, and the keys or the certificate that it names."""
     password = context.call_or_abort(get_or_create_secret, "backup_password")
-    texts = context.call_or_abort(lambda: access.build_credentials(target, password, host_key, append_only=append_only))
+    texts = context.call_or_abort(lambda: access.build_credentials(target, password, host_key, **options))
     return [File(path, text, mode="600") for path, text in texts.items()]
 
 

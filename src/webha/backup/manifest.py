@@ -18,8 +18,8 @@ from webha_node.system.sites import add_label
 
 ENVIRONMENT_PATH = str(_ENVIRONMENT)
 SSH_KEY_PATH, KNOWN_HOSTS_PATH = "/etc/webha/backup.key", "/etc/webha/backup.known"  # for an SFTP target
-REST_CERTIFICATE_PATH = "/etc/webha/backup.crt"
-_CREDENTIAL_PATHS = (ENVIRONMENT_PATH, SSH_KEY_PATH, KNOWN_HOSTS_PATH, REST_CERTIFICATE_PATH)
+CERTIFICATE_PATH = "/etc/webha/backup.crt"
+_CREDENTIAL_PATHS = (ENVIRONMENT_PATH, SSH_KEY_PATH, KNOWN_HOSTS_PATH, CERTIFICATE_PATH)
 TMPFILES_PATH = "/etc/tmpfiles.d/webha-backup.conf"
 GATE_LOCK_PATHS = (str(GATE_LOCK_FILE), str(INSIDE_LOCK_FILE))
 BACKUP_SERVICE, BACKUP_TIMER = "webha-backup.service", "webha-backup.timer"

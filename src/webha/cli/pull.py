@@ -55,6 +55,8 @@ def _parse_host(text: str) -> _Host:
         ),
         project.build_vip_option("With --backup-target: the virtual IP, if the new machines need another one."),
         options.build_setting_option("backup_host_key", "KEY"),
+        options.build_setting_option("backup_s3_region", "REGION"),
+        options.build_setting_option("backup_s3_lookup", "STYLE"),
         options.build_setting_option("cluster_name", "NAME", "The cluster, if the repository has several."),
         project.build_ssh_user_option(),
         click.Option(["-y", "--yes"], is_flag=True, help="Accept the fetched commands, hosts, URLs and paths unseen."),

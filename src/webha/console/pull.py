@@ -83,7 +83,7 @@ def pull_from_repository(
 ) -> list[str]:
     """Create a folder for new ``nodes`` from the newest restore point. ``given`` has the settings that locate it."""
     login = build_login(nodes[0].ssh_host or nodes[0].address, nodes[0].ssh_port, ssh_user)
-    reader = RepositoryReader(login, given["backup_target"], given.get("backup_host_key"))
+    reader = RepositoryReader(login, given["backup_target"], Settings(given))
     reader.install_restic()
     points = _select_cluster(reader.list_points(), given.get("cluster_name"))
     names = (DEPLOYMENT_FILE_NAME, OWNER_FILES_FILE_NAME)

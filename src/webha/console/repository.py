@@ -8,6 +8,7 @@ from webha.backup.restic_script import build_restic_script
 from webha.console import ssh
 from webha.machine import apt
 from webha.secrets.credentials import read_supplied_secret
+from webha.settings.schema import Settings
 from webha_node.backup import repository
 from webha_node.backup.repository import RestorePoint
 from webha_node.backup.restic_errors import explain_restic_error
@@ -20,11 +21,12 @@ _TIMEOUT_SECONDS = 300
 class RepositoryReader:
     """A backup repository, with the credentials in secrets/. Its methods raise ConsoleError."""
 
-    def __init__(self, login: ssh.Login, target: str, host_key: str | None) -> None:
+    def __init__(self, login: ssh.Login, target: str, data: Settings) -> None:
         """Raise ValueError if a credential is missing."""
         self.login, self.target = login, target
         self._password = read_supplied_secret("backup_password", f"{target} needs its password")
-        self._credentials = access.build_credentials(target, self._password, host_key)
+        options = access.build_option_variables(data)
+        self._credentials = access.build_credentials(target, self._password, data.backup_host_key, **options)
 
     def install_restic(self) -> None:
         try:

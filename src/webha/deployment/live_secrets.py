@@ -12,7 +12,7 @@ from urllib.parse import unquote
 
 from webha.apache import manifest as apache
 from webha.backup import access
-from webha.backup.manifest import ENVIRONMENT_PATH, REST_CERTIFICATE_PATH, SSH_KEY_PATH
+from webha.backup.manifest import CERTIFICATE_PATH, ENVIRONMENT_PATH, SSH_KEY_PATH
 from webha.backup.target import is_rest_target, is_s3_target, parse_sftp_target
 from webha.fencing import devices
 from webha.fencing.manifest import PASSWORD_DIR
@@ -117,7 +117,8 @@ def _list_backup_locations(target: str) -> Iterator[Location]:
         yield Location(access.SSH_KEY_SECRET_NAME, (SSH_KEY_PATH,), _parse_pem)
     if is_rest_target(target):
         yield Location(access.REST_PASSWORD_NAME, (ENVIRONMENT_PATH,), _parse_rest_password)
-        yield Location(access.REST_CERTIFICATE_NAME, (ENVIRONMENT_PATH, REST_CERTIFICATE_PATH), _parse_rest_certificate)
+    if certificate_name := access.get_certificate_name(target):
+        yield Location(certificate_name, (ENVIRONMENT_PATH, CERTIFICATE_PATH), _parse_target_certificate)
 
 
 def _search(pattern: str, text: str) -> str:
@@ -146,7 +147,7 @@ def _parse_alert_password(user: str, text: str) -> str:
     return str(channels["password"])
 
 
-def _parse_rest_certificate(text: str) -> str:
+def _parse_target_certificate(text: str) -> str:
     """Return the text after the certificate file's header, if the environment file before it uses that file."""
     return _search(r"(?s)^SSL_CERT_FILE=.*?^#[^\n]*\n(.*\S)", text)
 

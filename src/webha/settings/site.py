@@ -5,7 +5,7 @@ After editing this file, regenerate group_data/all.py and docs/data.md: python -
 
 from collections.abc import Sequence
 from os import environ
-from typing import Annotated
+from typing import Annotated, Literal
 
 from webha.settings import types
 from webha.settings.declaration import Risk, Setting, Trait
@@ -227,6 +227,13 @@ class SiteSettings:
 
     # The SFTP server's public SSH host key, such as "ssh-ed25519 AAAA…".
     backup_host_key: Annotated[types.HostKey | None, Setting("backups", risk=Risk.BACKUPS)] = None
+
+    # The region of the S3 bucket, such as "eu-central-1". None: ask the server, which not every provider or key allows.
+    backup_s3_region: Annotated[types.S3Region | None, Setting("backups", risk=Risk.BACKUPS)] = None
+
+    # Where S3 requests name the bucket: "path" for https://host/bucket, or "dns" for https://bucket.host. "auto" uses
+    # "dns" for Amazon and Google, and "path" for all others.
+    backup_s3_lookup: Annotated[Literal["auto", "path", "dns"], Setting("backups", risk=Risk.BACKUPS)] = "auto"
 
     # True: the backup target refuses deletions, so the nodes do not try to remove old restore points or binary logs,
     # and backup_keep has no effect. See docs/append-only.md.

@@ -229,6 +229,7 @@ FolderPath = Annotated[
         ),
     ),
 ]
+S3Region = Annotated[str, accept_text(r"[A-Za-z0-9][A-Za-z0-9_-]*", 'the name of a region, such as "eu-central-1"')]
 HostKey = Annotated[
     str,
     add_normalizer(

@@ -49,7 +49,6 @@ def _record_outcome(values: coordinator.Values, **outcome: object) -> None:
 
 
 def _upload_binlogs(values: coordinator.Values, started_at: float) -> None:
-    repository.remove_stale_locks()
     # With wsrep_sync_wait, even a SELECT without a table waits (sql/sql_parse.cc, SQLCOM_SELECT). After it, everything
     # that was committed earlier is in the logs.
     if run_query("SET SESSION wsrep_sync_wait=1; SELECT @@log_bin").strip() != "1":

@@ -215,7 +215,6 @@ def _prepare_repository(control_dir: Path) -> None:
             "mounted? To start a new repository, set another backup_target. If no backup was ever made, run "
             f"{TaskHint('backup')}"
         )
-    repository.remove_stale_locks()
 
 
 def _stage_and_upload(values: Values, tags: tuple[str, ...], started_at: float, is_unserved: bool) -> dict[str, object]:

@@ -56,7 +56,6 @@ def run_restore_drill(values: coordinator.Values) -> None:
     """
     started_at, details = time.time(), {"node": values.name}
     try:
-        repository.remove_stale_locks()
         point = selection.select_restore_point(repository.list_restore_points(values.cluster, values.tag), "latest")
         details |= {"point": point.id, "when": point.time}
         quarter = f"{int(time.time() // 604800) % CHECK_SUBSET_COUNT + 1}/{CHECK_SUBSET_COUNT}"

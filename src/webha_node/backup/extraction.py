@@ -24,7 +24,8 @@ def extract_snapshot(
     require_free_space({target: int(size * space_factor)}, f"the restore point {snapshot_id}")
     # Escape the paths: restic treats them as filepath.Match patterns (internal/filter/filter.go).
     include_options = [word for path in include for word in ("--include", re.sub(r"[\\\[\]*?]", r"\\\g<0>", path))]
-    repository.run_with_progress("extracting", "restore", snapshot_id, "--target", str(target), *include_options)
+    options = ("--no-lock", "--target", str(target), *include_options)
+    repository.run_with_progress("extracting", "restore", snapshot_id, *options)
     return target / str(original_path).lstrip("/")
 
 

@@ -35,7 +35,6 @@ class OpenedPoint:
 @contextmanager
 def open_point(values: Values, point_id: str, until: str) -> Generator[OpenedPoint]:
     """Open one of a site's restore points for the block. The site is not touched. Raises BackupError or LayoutError."""
-    repository.remove_stale_locks()
     remove_abandoned_scratch()
     with use_scratch_dir(restore.RESTORE_DIR):
         extracted = restore.extract_point(values, Restore(point=point_id or Restore.point, until=until))

@@ -1,8 +1,7 @@
 """Wrapper around restic(1), which stores the restore points.
 
-restic reads the repository's location and password from its environment. Stale locks are removed with ``restic
-unlock``, which recognises old locks and those of dead processes on the same machine. Our restic commands run under the
-locks on the volume.
+restic reads the repository's location and password from its environment. Commands that only read take no lock in the
+repository, so they need only read access. Our restic commands run under the locks on the volume.
 """
 
 import json
@@ -20,8 +19,9 @@ from pathlib import Path
 from typing import Any
 
 from webha_node.backup.restic_errors import (
+    LOCKED_TEXT,
     NO_REPOSITORY_TEXT,
-    TLS_ERROR_TEXT,
+    RETRIED_ERROR_TEXTS,
     WRONG_PASSWORD_TEXT,
     explain_restic_error,
 )
@@ -38,6 +38,7 @@ SFTP_COMMAND_VARIABLE = "WEBHA_SFTP_COMMAND"  # variable in that file: the ssh c
 # A REST target with its password, which restic 0.14 accepts only in the URL. Messages show RESTIC_REPOSITORY instead.
 REST_URL_VARIABLE = "WEBHA_REST_URL"
 APPEND_ONLY_VARIABLE = "WEBHA_APPEND_ONLY"  # set if the target refuses deletions
+S3_LOOKUP_VARIABLE = "WEBHA_S3_LOOKUP"  # restic has no variable of its own for this option
 CACHE_DIR = Path("/var/lib/webha/backup/cache")
 RESTORE_POINT_TAG, BINLOG_TAG = "webha", "webha-log"  # a further site's restore points have the tag webha@NAME
 INCONSISTENT_TAG = "torn"  # marks a restore point whose database and files are from different moments
@@ -136,6 +137,14 @@ def read_environment() -> dict[str, str]:
     return {name: "".join(shlex.split(value)) for name, _, value in pairs}
 
 
+def _build_command(environment: Mapping[str, str], upload_limit: int) -> list[str]:
+    command = ["restic", "--cache-dir", str(CACHE_DIR), "--json"]
+    for option, variable in (("sftp.command", SFTP_COMMAND_VARIABLE), ("s3.bucket-lookup", S3_LOOKUP_VARIABLE)):
+        if variable in environment:
+            command += ["-o", f"{option}={environment[variable]}"]
+    return [*command, "--limit-upload", str(upload_limit)] if upload_limit else command
+
+
 def run_restic(
     *args: str,
     timeout: float = _DEFAULT_TIMEOUT_SECONDS,
@@ -150,11 +159,7 @@ def run_restic(
     """
     environment = read_environment() | ({"RESTIC_PASSWORD": password} if password else {})
     CACHE_DIR.mkdir(parents=True, exist_ok=True)
-    command = ["restic", "--cache-dir", str(CACHE_DIR), "--json"]
-    if SFTP_COMMAND_VARIABLE in environment:
-        command += ["-o", f"sftp.command={environment[SFTP_COMMAND_VARIABLE]}"]
-    if upload_limit:
-        command += ["--limit-upload", str(upload_limit)]
+    command = _build_command(environment, upload_limit)
     variables = {
         **os.environ,
         # With --json, restic reports progress up to 60 times a second even without a terminal.
@@ -171,8 +176,13 @@ def run_restic(
         variables["RESTIC_REPOSITORY"] = environment[REST_URL_VARIABLE]
     try:
         result = run_by_line((*command, *args), variables, timeout, on_line)
+        if result.returncode != 0 and LOCKED_TEXT in result.stderr:
+            # This removes old locks and those of dead processes on this machine. Others may protect data in use.
+            run_by_line((*command, "unlock"), variables, timeout, None)
+            result = run_by_line((*command, *args), variables, timeout, on_line)
     except subprocess.TimeoutExpired as error:
-        if TLS_ERROR_TEXT in (output := os.fsdecode(error.stderr or b"")):
+        output = os.fsdecode(error.stderr or b"")
+        if any(text in output for text in RETRIED_ERROR_TEXTS):
             raise BackupError(explain_restic_error(output, environment["RESTIC_REPOSITORY"])) from error
         raise BackupError(
             f"{environment.get('RESTIC_REPOSITORY')} did not answer 'restic {args[0]}' within {timeout:.0f} s: "
@@ -362,14 +372,6 @@ def parse_snapshots(output: str, modes: Mapping[str, Mode] | None = None) -> lis
         replace(point, is_foreign=_is_foreign(point, (modes or {}).get(point.site or FIRST_SITE))) for point in points
     ]
     return sorted(points, key=lambda point: point.timestamp)
-
-
-def remove_stale_locks() -> None:
-    """Remove old repository locks and those left by dead processes on this machine.
-
-    All other locks stay, because pruning could otherwise remove data that their owners use.
-    """
-    run_restic("unlock", timeout=600)
 
 
 def get_stored_bytes(*snapshot_ids: str) -> int:

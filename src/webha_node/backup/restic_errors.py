@@ -4,7 +4,9 @@ import json
 
 # Phrases by which repository.py recognises these two errors.
 NO_REPOSITORY_TEXT, WRONG_PASSWORD_TEXT = "has no repository", "wrong password for this repository"
-TLS_ERROR_TEXT = "x509: "  # starts Go's messages about a certificate
+LOCKED_TEXT = "already locked"
+_TLS_ERROR_TEXT = "x509: "  # starts Go's messages about a certificate
+RETRIED_ERROR_TEXTS = (_TLS_ERROR_TEXT, "region is wrong", "no such host")  # restic 0.18 retries until it is stopped
 
 _MAX_OUTPUT_CHARS = 500  # limit for quoted restic output
 _MARK_HINT = ". That file begins with a byte-order mark, which counts as part of the password: save it without one"
@@ -37,7 +39,15 @@ _ERROR_EXPLANATIONS = (
         ("rest:&signed by unknown authority",),
         "{target}: the server's certificate is not trusted: copy it, or its CA's, to secrets/backup_rest_certificate",
     ),
-    ((TLS_ERROR_TEXT,), "{target}: the server's certificate is not valid: {words}"),
+    (
+        ("s3:&signed by unknown authority",),
+        "{target}: the server's certificate is not trusted: copy it, or its CA's, to secrets/backup_s3_certificate",
+    ),
+    (
+        ("s3:&region is wrong", "s3:&400 bad request"),
+        "{target}: the server rejects the request: check backup_s3_region and backup_s3_lookup: {words}",
+    ),
+    ((_TLS_ERROR_TEXT,), "{target}: the server's certificate is not valid: {words}"),
     (("http response to https client",), "{target}: the server does not use TLS on that port"),
     (
         (
@@ -72,7 +82,7 @@ _ERROR_EXPLANATIONS = (
         f"{{target}} {NO_REPOSITORY_TEXT}: is the disk or share mounted?",
     ),
     (("permission denied",), "cannot write to {target}: {words}"),
-    (("already locked",), "{target} is locked by another restic: {words}"),
+    ((LOCKED_TEXT,), "{target} is locked by another restic: {words}"),
     (
         ("ciphertext verification failed", "does not match", "invalid data", "corrupt", "repository contains errors"),
         "{target} is damaged: {words}",

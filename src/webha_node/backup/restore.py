@@ -114,7 +114,6 @@ def restore_from_repository(values: Values, request: Restore) -> None:
             with suppress(layout.LayoutError):  # without the code, the path is taken as it is
                 app = importer.detect_current_app(root)
                 request = replace(request, path=file_restore.locate_on_volume(request.path, root, app))
-        repository.remove_stale_locks()
         remove_abandoned_scratch()
         with use_scratch_dir(RESTORE_DIR):
             extracted = extract_point(values, request)

@@ -79,7 +79,6 @@ def test_missing_password_and_invalid_certificate_are_refused() -> None:
 @NEEDS_REST_SERVER
 def test_points_are_saved_listed_checked_and_restored(server: RestServer, tmp_path: Path) -> None:
     point = save_snapshot(1.5e9, "webha")
-    repository.remove_stale_locks()
     repository.check_integrity("100%")
     repository.run_with_progress("extracting", "restore", point, "--target", "restored")
     assert Path("restored/content").read_text() == str(1.5e9)

@@ -60,7 +60,6 @@ def skip_restic_locks(monkeypatch: pytest.MonkeyPatch) -> None:
         return run_restic(*arguments, *(["--no-lock"] if arguments[0] == "restore" else []), **options)
 
     monkeypatch.setattr(repository, "run_restic", run_without_lock)
-    monkeypatch.setattr(repository, "remove_stale_locks", lambda: None)
     monkeypatch.setattr(repository, "_LOW_PRIORITY_PREFIX", ())
 
 

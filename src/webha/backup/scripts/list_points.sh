@@ -14,4 +14,5 @@ RESTIC_REPOSITORY=${WEBHA_REST_URL:-$RESTIC_REPOSITORY}
 set -- --no-lock --json
 if [ -d "$CACHE" ]; then set -- "$@" --cache-dir "$CACHE"; else set -- "$@" --no-cache; fi
 [ -z "${WEBHA_SFTP_COMMAND-}" ] || set -- "$@" -o "sftp.command=$WEBHA_SFTP_COMMAND"
+[ -z "${WEBHA_S3_LOOKUP-}" ] || set -- "$@" -o "s3.bucket-lookup=$WEBHA_S3_LOOKUP"
 timeout 600 restic "$@" snapshots

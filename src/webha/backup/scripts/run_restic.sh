@@ -11,7 +11,8 @@ RESTIC_REPOSITORY=${WEBHA_REST_URL:-$RESTIC_REPOSITORY}
 [ ! -e backup.crt ] || export SSL_CERT_FILE=./backup.crt
 sftp=$(printf %s "${WEBHA_SFTP_COMMAND-}" | sed "s,${environment%/*}/,./,g")
 status=0
-timeout "$seconds" restic --no-cache ${sftp:+-o "sftp.command=$sftp"} "$@" < /dev/null || status=$?
+timeout "$seconds" restic --no-cache ${sftp:+-o "sftp.command=$sftp"} \
+  ${WEBHA_S3_LOOKUP:+-o "s3.bucket-lookup=$WEBHA_S3_LOOKUP"} "$@" < /dev/null || status=$?
 if [ "$status" = 124 ]; then
   echo "connection timed out after $seconds s" >&2
 elif [ "$status" != 0 ] && [ -n "$sftp" ]; then

@@ -195,7 +195,6 @@ def test_backup_that_failed_for_a_node_local_reason_is_retried_only_by_another_n
 
 def test_backup_state_records_whether_a_failure_was_local_to_the_node(cluster, monkeypatch):
     monkeypatch.setattr(coordinator.repository, "is_initialized", lambda: True)
-    monkeypatch.setattr(coordinator.repository, "remove_stale_locks", lambda: None)
     monkeypatch.setattr(cluster.staging_area, "reserve", nullcontext)
     locks.prepare_control_dir(cluster.staging_area.root)
     for error, is_local in (
@@ -288,8 +287,7 @@ def test_short_restore_point_id_never_parses_as_json_on_the_pyinfra_command_line
 @pytest.mark.parametrize("error", [NoSpaceError("1 MB free"), BackupError("no answer")], ids=str)
 def test_backup_restore_and_drill_are_refused_only_for_lack_of_space(cluster, monkeypatch, error):
     is_refusal = isinstance(error, NoSpaceError)
-    monkeypatch.setattr(repository, "is_initialized", lambda: True)
-    monkeypatch.setattr(repository, "remove_stale_locks", Mock(side_effect=error))
+    monkeypatch.setattr(repository, "run_restic", Mock(side_effect=error))
     monkeypatch.setattr(undo, "is_importing", lambda _: False)
     monkeypatch.setattr(undo, "block_pages_during_restore", nullcontext)
     monkeypatch.setattr(undo.gate, "wait_until_empty", lambda *_: True)
