@@ -27,7 +27,7 @@ from tests.lab.publisher import REDIRECTING_PLUGIN, URL, publish_plugin, run_pub
 from tests.lab.test_power_cuts import FOLDER
 from tests.lab.test_wordpress import APP, run_site_steps
 from webha.patch.packages import hash_files
-from webha_node.site.editing import working_copy
+from webha_node.site import layout
 from webha_node.site.webroot import get_document_root
 from webha_node.system.sites import get_site_root
 
@@ -205,7 +205,7 @@ def test_unfinished_or_forbidden_change_is_dropped_whole(cluster: Cluster, tmp_p
         "&& is_dir(WP_PLUGIN_DIR . '/half') && exit);"
     )
     cluster.start_again()
-    before, listing = hash_served_code("test"), f"ls {working_copy.get_folder(ROOTS['test'])}/{PLUGINS}"
+    before, listing = hash_served_code("test"), f"ls {layout.get_working_copy(ROOTS['test'])}/{PLUGINS}"
     odd = write_plugin_zip(tmp_path, "odd", "1.0", **{"invisible\u200c.php": "<?php"})
     assert "could not be saved, and is undone" in cluster.use_wp_admin(f"upload_plugin={odd}")
     assert "installed successfully" not in cluster.use_wp_admin(
@@ -221,7 +221,7 @@ def test_unfinished_or_forbidden_change_is_dropped_whole(cluster: Cluster, tmp_p
 def test_only_the_staging_site_writes_its_code_and_it_reaches_nothing_of_the_live_site(cluster: Cluster) -> None:
     live_code, config = get_document_root(ROOTS["main"]), f"{ROOTS['main']}/.webha-site/wp-config.php"
     probe = f"""echo json_encode([
-        is_writable('{working_copy.get_folder(ROOTS["test"])}/index.php'), is_writable('{live_code}/{PLUGINS}'),
+        is_writable('{layout.get_working_copy(ROOTS["test"])}/index.php'), is_writable('{live_code}/{PLUGINS}'),
         is_readable('{live_code}/index.php'), is_readable('{config}'), is_writable('/run/webha/editor@test.sock'),
         (bool) @fsockopen('{nodes.ADDRESSES["nodoha2"]}', 22, timeout: 2),
     ]);"""

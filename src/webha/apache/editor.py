@@ -5,10 +5,9 @@ from dataclasses import dataclass
 from webha.ground import render
 from webha.ground.manifest import EDITOR_UNIT_PREFIX, RUNTIME_DIR, UNIT_DIR, Component, build_program_command
 from webha.machine.operations import File
-from webha.programs.rights import get_program_rights
 from webha.settings.configured_site import ConfiguredSite
 from webha_node.site import layout
-from webha_node.site.editing import program, working_copy
+from webha_node.site.editing import program
 from webha_node.site.tools import EDITOR_SCRIPT
 from webha_node.site.webroot import get_document_root
 from webha_node.system.sites import get_site_root
@@ -42,21 +41,21 @@ class Editor:
         root = get_site_root("", self.site_name)
         return Component(
             f"editor of the site {self.site_name}",
-            files=(self.script, str(layout.get_working_copy_stamp(root)), str(working_copy.get_folder(root))),
+            files=(self.script, str(layout.get_working_copy_stamp(root)), str(layout.get_working_copy(root))),
             units=(self.socket_unit,),
             companions=(self.service_unit,),
             stop=f"systemctl stop '{self.name}@*' || :",
         )
 
 
-def render_editor_files(site: ConfiguredSite) -> list[File]:
+def render_editor_files(site: ConfiguredSite, rights: object) -> list[File]:
     """Return the script that runs before an editable site's code, and the units of the program that it calls."""
     editor = Editor(site.name)
     socket = f"{RUNTIME_DIR}/editor@{site.name}.sock"
     script = render.render(
         "wordpress/editor.php.j2",
         local_dir=str(layout.get_local_dir(site.root)),
-        working_copy=str(working_copy.get_folder(site.root)),
+        working_copy=str(layout.get_working_copy(site.root)),
         stamp=str(layout.get_working_copy_stamp(site.root)),
         document_root=str(get_document_root(site.root)),
         socket=socket,
@@ -68,7 +67,7 @@ def render_editor_files(site: ConfiguredSite) -> list[File]:
         name=editor.name,
         command=build_program_command("editor"),
         variables=f"{program.SITE_VARIABLE}={site.name} {program.KEEP_VARIABLE}={site.releases_to_keep}",
-        rights=get_program_rights("editor"),
+        rights=rights,
         docroot=site.root,
     )
     return [

@@ -4,7 +4,7 @@ import json
 from dataclasses import asdict
 from posixpath import dirname
 
-from webha.apache import editor, manifest, page_cache, php, quiet, staging
+from webha.apache import manifest, page_cache, php, quiet, staging
 from webha.apache.mail import render_mail_files
 from webha.apache.site_php import build_site_php
 from webha.ground import render
@@ -67,7 +67,6 @@ def render_site_files(data: Settings, sizes: Sizes) -> list[File]:
         *php.render_notices_files(data),
         *(staging.render_staging_files(site) if site.staging_of else render_mail_files(read_mail_settings(data), data)),
         *quiet.render_quiet_files(site),
-        *(editor.render_editor_files(site) if site.is_editable else ()),
         File(f"{folder}/fpm.conf", php.render_site_pools(data, sizes)),
         File(f"{folder}/{fpm.LAUNCHER_FILE}", launcher, mode="755"),
         php.render_php_command(site.account),

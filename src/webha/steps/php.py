@@ -3,7 +3,7 @@
 from pyinfra.context import host
 
 from webha.apache import files, fpm, limits, manifest, php, quiet, site_services, staging
-from webha.apache.editor import Editor
+from webha.apache.editor import Editor, render_editor_files
 from webha.apache.operations import reload_apache
 from webha.apache.site_files import render_site_files, render_sites_slice
 from webha.apache.tier import Removals
@@ -13,6 +13,7 @@ from webha.layers.lists import list_site_parts
 from webha.machine import operations as machine
 from webha.machine import validation
 from webha.machine.sizing import Sizes
+from webha.programs.rights import get_program_rights
 from webha.reset.operations import remove_part
 from webha.run import context, summary, survey
 from webha.run.refusal import refuse_run
@@ -86,6 +87,8 @@ def configure_site_php(data: Settings, sizes: Sizes, debian: int) -> None:
     site_files = [render_sites_slice(data, sizes)]
     for settings in context.iterate_sites():
         site_files += context.call_or_abort(render_site_files, settings, sizes)
+        if settings.site.is_editable:
+            site_files += render_editor_files(settings.site, get_program_rights("editor"))
         web_ini, _ = php.render_site_php_settings(settings)
         validation.validate_config(
             name=f"{settings.site.name_step('Apache')}: PHP accepts its settings",

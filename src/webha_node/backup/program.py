@@ -19,7 +19,7 @@ from webha_node.backup.coordinator import Values
 from webha_node.site import replacement
 from webha_node.site.layout import LayoutError
 from webha_node.site.model import list_further_sites
-from webha_node.site.program import lock_releases
+from webha_node.site.release_lock import lock_releases
 from webha_node.system import files
 from webha_node.system.refusal import ChangeError, ChangeRefusedError, exit_with_error
 

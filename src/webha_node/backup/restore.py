@@ -31,7 +31,8 @@ from webha_node.gluster import healing
 from webha_node.protocol import Restore
 from webha_node.site import apps, components, layout, own_settings, ownership, replacement, web_server, writable
 from webha_node.site.application import Application
-from webha_node.site.program import create_writable_folders, lock_releases
+from webha_node.site.program import create_writable_folders
+from webha_node.site.release_lock import lock_releases
 from webha_node.site.transfer import importer
 from webha_node.sql import database, restoring
 from webha_node.system.disk_space import require_free_space

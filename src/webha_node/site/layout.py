@@ -49,6 +49,11 @@ def get_local_dir(root: str | Path) -> Path:
     return get_site_path(LOCAL_RELEASES_DIR, root)
 
 
+def get_working_copy(root: str | Path) -> Path:
+    """Return the folder on the node's own disk in which an editable site changes its code."""
+    return get_local_dir(root) / "working"
+
+
 def get_working_copy_stamp(root: str | Path) -> Path:
     """Return the file that names the release from which an editable site's working copy was made."""
     return get_site_path(Path("/run/webha/working-copy.release"), root)

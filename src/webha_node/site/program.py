@@ -8,17 +8,15 @@ change that was rolled back automatically exits with status 0: the other nodes m
 the failure afterwards.
 """
 
-import fcntl
 import json
 import os
 import sys
 import tarfile
 import time
-from collections.abc import Callable, Generator
-from contextlib import contextmanager, suppress
+from collections.abc import Callable
 from functools import partial
 from pathlib import Path
-from typing import Any, BinaryIO
+from typing import Any
 
 from webha_node import protocol
 from webha_node.gluster import healing
@@ -46,21 +44,16 @@ from webha_node.site.cleaning import processes, sessions
 from webha_node.site.editing import promotion, record
 from webha_node.site.journal import REASON_REQUESTED, Journal
 from webha_node.site.model import Site, select_site
+from webha_node.site.release_lock import lock_releases
 from webha_node.site.transfer import exporter, importer
 from webha_node.site.updates import checks, downloads
 from webha_node.sql import database
-from webha_node.system.commands import wait_until
 from webha_node.system.disk_space import refuse_if_disk_fills
-from webha_node.system.files import open_lock_file
 from webha_node.system.hints import OptionHint, TaskHint
 from webha_node.system.refusal import ChangeError, ChangeRefusedError, exit_with_error
 from webha_node.system.sites import MOUNT_CACHE_SECONDS, get_site_path, get_site_root, get_volume_mount
 from webha_node.values import load_values
 from webha_node.web import apache, object_cache
-
-LOCK_FILE = ".lock"
-LOCK_TIMEOUT_SECONDS = 900.0  # for work that a killed run left running, on any node
-
 
 Values = Site
 
@@ -77,29 +70,6 @@ def main(first_site: Site) -> None:
             LOCKED_ACTIONS[type(request)](application, **request.arguments)
     except (*change.CHANGE_ERRORS, tarfile.TarError) as error:
         exit_with_error(error)
-
-
-@contextmanager
-def lock_releases(root: Path, seconds: float | None = None) -> Generator[None]:
-    """Hold the cluster-wide lock for changing releases; raise ChangeError if waiting times out.
-
-    The lock is released if the node that holds it dies.
-    """
-    releases_dir = root / layout.RELEASES_DIR
-    releases_dir.mkdir(mode=0o755, exist_ok=True)
-    with open_lock_file(releases_dir / LOCK_FILE) as file:
-        if not wait_until(lambda: _try_lock(file), seconds or LOCK_TIMEOUT_SECONDS, 0.5):
-            raise ChangeRefusedError(
-                "another run is still changing the site's release: look for the process 'node.pyz site' on the nodes"
-            )
-        yield
-
-
-def _try_lock(file: BinaryIO) -> bool:
-    with suppress(BlockingIOError):
-        fcntl.lockf(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
-        return True
-    return False
 
 
 @refuse_if_disk_fills()

@@ -7,7 +7,6 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from webha_node.site import drush_runner, layout
-from webha_node.site.editing import working_copy
 from webha_node.site.model import Site
 from webha_node.system.hints import TaskHint
 from webha_node.system.refusal import ChangeRefusedError
@@ -58,7 +57,7 @@ def build_command(
             raise ChangeRefusedError(f"wp-cli is neither in the site's code nor on this node: run {TaskHint('site')}")
         options = [f"--path={served_dir / app.core_dir}"]
         if may_edit and (editor := account.config_dir / EDITOR_SCRIPT).exists():
-            code_dir = working_copy.get_folder(site.root) / served_dir.relative_to(release_dir)
+            code_dir = layout.get_working_copy(site.root) / served_dir.relative_to(release_dir)
             options = [f"--path={code_dir}", f"--require={editor}"]
         argv = account.build_owner_php_command(script, *options, *arguments)
     elif program == "sql":

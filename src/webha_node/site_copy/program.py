@@ -12,7 +12,7 @@ from webha_node.backup.repository import BackupError
 from webha_node.gluster.healing import LocalBrick
 from webha_node.site import change, layout, writable
 from webha_node.site.model import Site, select_site
-from webha_node.site.program import lock_releases
+from webha_node.site.release_lock import lock_releases
 from webha_node.site.transfer import exporter
 from webha_node.site_copy import data, posts, release, replacing_import
 from webha_node.system.refusal import ChangeRefusedError, exit_with_error

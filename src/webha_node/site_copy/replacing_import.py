@@ -9,7 +9,8 @@ from webha_node.gluster.healing import LocalBrick
 from webha_node.site import layout, replacement, writable
 from webha_node.site.application import Application
 from webha_node.site.model import Site
-from webha_node.site.program import lock_releases, verify_imported_front_page
+from webha_node.site.program import verify_imported_front_page
+from webha_node.site.release_lock import lock_releases
 from webha_node.site.transfer import importer, mirror
 from webha_node.site_copy.data import forget_rollbacks
 from webha_node.system.refusal import ChangeRefusedError

@@ -19,7 +19,7 @@ from webha_node.site.components import list_checksums
 from webha_node.site.editing import record
 from webha_node.site.editing.working_copy import WorkingCopy
 from webha_node.site.file_list import FileList
-from webha_node.site.program import lock_releases
+from webha_node.site.release_lock import lock_releases
 from webha_node.site.replacement import read_marker
 from webha_node.system.refusal import ChangeError
 

@@ -29,7 +29,6 @@ from webha_node.system.sites import get_site_path
 from webha_node.web.account import find_account
 
 MAX_BYTES, MAX_ENTRIES, _MAX_DEPTH, _MAX_PATH_BYTES = 2 << 30, 200_000, 40, 800
-_FOLDER_NAME = "working"
 _CHECKSUMS_FILE = Path("/run/webha/working-copy.checksums")  # so all files are read again after a power cut
 # WordPress unpacks and logs here. These are neither saved nor reset.
 _SCRATCH_PATHS = ("wp-content/upgrade", "wp-content/upgrade-temp-backup", "wp-content/debug.log")
@@ -39,15 +38,11 @@ _FOLDER = Entry(stat.S_IFDIR | 0o755)
 _CHUNK_BYTES = 1 << 20
 
 
-def get_folder(root: str | Path) -> Path:
-    return layout.get_local_dir(root) / _FOLDER_NAME
-
-
 class WorkingCopy:
     """A site's working copy on this node. Its methods raise ChangeError, LayoutError or OSError."""
 
     def __init__(self, root: Path) -> None:
-        self._root, self._folder = root, get_folder(root)
+        self._root, self._folder = root, layout.get_working_copy(root)
         self._account = pwd.getpwnam(find_account(root).user)
         self._checksums_file = get_site_path(_CHECKSUMS_FILE, root)
         self._checksums: dict[str, str] = json.loads(files.read_text_or_empty(self._checksums_file) or "{}")

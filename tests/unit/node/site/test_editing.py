@@ -47,7 +47,7 @@ def session(root: Path) -> program.Session:
 
 @pytest.fixture
 def code(root: Path, session: program.Session) -> Path:  # noqa: ARG001 (needed before)
-    return working_copy.get_folder(root)
+    return layout.get_working_copy(root)
 
 
 def get_release_dir(root: Path) -> Path:
@@ -141,7 +141,7 @@ def create_sparse_file(code: Path) -> None:
     ids=["size", "depth", "newline", "hidden .git", "not UTF-8", "no core", "version", "slow pattern"],
 )
 def test_harmful_change_is_refused_and_dropped(root, session, change, message, monkeypatch):
-    code = working_copy.get_folder(root)
+    code = layout.get_working_copy(root)
     monkeypatch.setattr(saving, "_RULE_SECONDS", 1)
     change(code)
     with pytest.raises(ChangeError, match=message):

@@ -181,12 +181,12 @@ def test_apache_is_reloaded_only_once_per_switch_of_the_site_release(send_reques
 
 
 def test_site_update_is_refused_if_another_run_holds_the_lock_past_the_timeout(send_request, monkeypatch, capsys):
-    monkeypatch.setattr(program, "LOCK_TIMEOUT_SECONDS", 0)
+    monkeypatch.setattr("webha_node.site.release_lock.LOCK_TIMEOUT_SECONDS", 0)
 
     def busy(*_):
         raise BlockingIOError
 
-    monkeypatch.setattr(program.fcntl, "lockf", busy)
+    monkeypatch.setattr("fcntl.lockf", busy)
     with pytest.raises(SystemExit, match=r"^3$"):
         send_request(do="update", release=NEW, before=OLD)
     assert capsys.readouterr().err.startswith("refused: another run is still changing the site's release")
