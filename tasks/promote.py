@@ -36,6 +36,7 @@ if context.is_cluster_node():
     names = context.list_run_names()
     origin, target = context.call_or_abort(copy_decisions.select_origin_and_target, context.get_settings())
     choice = promotion.Choice.parse(context.get_command_line_data())
+    copies.require_code(origin.site)
     edits.require_no_edits(target)
 
     install_programs("Promote", nodes)

@@ -14,7 +14,7 @@ See docs/staging.md.
 from webha.deployment import run as deployment
 from webha.replace.absence import tolerate_absent_nodes
 from webha.run import context
-from webha.site import copy_decisions, undelete
+from webha.site import copies, copy_decisions, undelete
 
 tolerate_absent_nodes()
 
@@ -23,6 +23,7 @@ if context.is_cluster_node():
     origin, target = context.call_or_abort(copy_decisions.select_origin_and_target, context.get_settings())
     option = context.get_command_line_data().get("post")
     posts = context.call_or_abort(undelete.parse_request, origin.site, target.site, option)
+    copies.require_code(origin.site)
 
     if context.is_first_node() and undelete.announce_posts(origin.site, target.site, posts):
         undelete.undelete_posts(

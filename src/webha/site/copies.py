@@ -12,6 +12,7 @@ from webha.machine.operations import Commands
 from webha.run import context
 from webha.run.fact_cache import operation
 from webha.run.node_progress import call_with_progress
+from webha.run.refusal import refuse_run
 from webha.run.remote import CommandError, NodeRefusedError, NodeRunner, needs_action, run_or_refuse
 from webha.run.summary import add_closing_note, add_final_note
 from webha.run.undo import add_undo_note
@@ -137,6 +138,14 @@ def _report_copy(output: str, target: Site) -> None:
             add_undo_note("the copy", "restore", target.name, {"point": point})
         else:
             add_final_note(line)
+
+
+def require_code(site: ConfiguredSite) -> None:
+    """Stop the run if it reads from a staging site that was never filled."""
+    volume = site.staging_of and host.get_fact(SiteReleases, root=site.root, vip=site.vip)
+    if volume and not volume.running:
+        hint = TaskHint("copy_site", origin=str(site.staging_of), to=site.name)
+        refuse_run(f"the staging site {site.name} is empty: fill it with {hint}")
 
 
 def announce_release(origin: Site, target: ConfiguredSite) -> None:
