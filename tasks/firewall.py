@@ -28,6 +28,7 @@ if context.is_cluster_node():
             private_sources=[node.address for node in nodes] if data.vip_interface else (),
             site_uids=[site.uid for site in data.sites],
             nodes=[node.address for node in nodes],
+            health_port=data.health_port,
         )
 
         machine.managed_files(name="Nodes: programs and their settings", files=build_program_files(nodes))

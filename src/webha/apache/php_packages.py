@@ -84,7 +84,7 @@ def php_packages(
     + is_default: true for Debian's version, whose packages without a version number follow an upgrade of Debian
     """
     prefix = "php" if is_default else f"php{version}"
-    suffix_by_name = {f"{prefix}-{suffix}": suffix for suffix in to_tuple(required)}
+    suffix_by_name = {f"php{version}-{suffix}": suffix for suffix in to_tuple(required)}
     state = read_package_state(tuple(suffix_by_name))
     if missing := [suffix for name, suffix in suffix_by_name.items() if name not in state.installed]:
         selection = load_script(

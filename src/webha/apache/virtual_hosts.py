@@ -1,6 +1,7 @@
 """Render Apache's configuration files."""
 
 import re
+from collections import UserDict
 from collections.abc import Sequence
 from typing import Any
 
@@ -20,6 +21,13 @@ from webha_node.site.brick_root import BRICK_ROOT_SUFFIX
 from webha_node.site.webroot import get_document_root
 
 
+class _NodeTexts(UserDict[str, str]):
+    """Texts by name. They differ between nodes, so the repr omits them (docs/decisions/0001-pyinfra-3.10.md)."""
+
+    def __repr__(self) -> str:
+        return repr(list(self))
+
+
 def build_sites_arguments(
     data: Settings, nodes: Sequence[Node], sizes: Sizes, custom_chain: Sequence[certificates.Certificate]
 ) -> dict[str, Any]:
@@ -34,8 +42,8 @@ def build_sites_arguments(
         contents |= _render_virtual_hosts(settings, nodes, custom_chain)
         protections |= render_server_configuration(settings, sizes)
     return {
-        "contents": contents,
-        "protections": protections,
+        "contents": _NodeTexts(contents),
+        "protections": _NodeTexts(protections),
         "modules": state.list_required_modules(
             data.apache_modules,
             encrypted=data.https != "off",

@@ -84,6 +84,7 @@ def firewall_rules(
     *,
     site_uids: Iterable[int] = (),
     nodes: Iterable[str] = (),
+    health_port: int | None = None,
 ) -> Generator[PyinfraCommand]:
     """Install nftables rules that block all incoming traffic except ``openings`` and SSH.
 
@@ -100,8 +101,9 @@ def firewall_rules(
     + ssh_sources: addresses and networks that may connect to sshd
     + private_sources: addresses that are accepted only on the interface that leads to them, so that a sender on another
       network cannot pose as one
-    + site_uids: the users that may not connect to Galera's and Gluster's ports
+    + site_uids: the users that may neither connect to Galera's and Gluster's ports, nor answer on them
     + nodes: the addresses at which those ports are
+    + health_port: a further port on which those users may not answer
     """
     state = read_or_refuse(FirewallState)
     sources = list(ssh_sources)
@@ -120,6 +122,7 @@ def firewall_rules(
             site_uids=sorted(site_uids),
             nodes=list(nodes),
             storage_ports=STORAGE_PORTS,
+            daemon_ports=sorted(filter(None, {*STORAGE_PORTS, health_port})),
         ),
     )
     if state.others:

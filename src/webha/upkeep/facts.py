@@ -1,7 +1,7 @@
 """Facts about the upgrades and restarts that are pending on a node."""
 
 import json
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any, ClassVar
 
 from webha.ground import probe
@@ -16,12 +16,13 @@ class PendingWork:
     """The upgrades and restarts that are pending on one node.
 
     ``packages`` have a newer version available. ``units`` still run code that has been replaced on disk. ``machine`` is
-    the reason why the machine needs a reboot, or empty if it needs none.
+    the reason why the machine needs a reboot, or empty if it needs none. apt could not read the ``failed_sources``.
     """
 
     packages: tuple[str, ...]
     units: tuple[str, ...]
     machine: str
+    failed_sources: tuple[str, ...] = field(default=(), compare=False)
 
     def describe_work(self) -> str:
         parts = [
@@ -60,7 +61,10 @@ class PendingUpdates(Probe[PendingWork]):
 
     def answer(self, answers: probe.Answers) -> PendingWork:
         response = _parse_upkeep_response(answers[protocol.PlanUpdates.verb])
-        return PendingWork(tuple(response["packages"]), tuple(response["units"]), str(response["machine"]))
+        failed_sources = tuple(response.get("failed_sources", ()))
+        return PendingWork(
+            tuple(response["packages"]), tuple(response["units"]), str(response["machine"]), failed_sources
+        )
 
 
 PYTHON_CHECK_COMMAND = "python3 -c 'import json, subprocess' 2>/dev/null"

@@ -28,6 +28,7 @@ class NodeUpgradeState:
     kept: int | None  # size of Galera's write-set cache (gcache.size) in bytes; None if unknown
     boot: int = MIN_FREE_BOOT_MB  # free megabytes on /boot
     boot_loader: str = ""  # the reason why a GRUB upgrade would fail; empty if there is none
+    foreign_php: tuple[str, ...] = ()  # installed PHP packages that are not Debian's
 
 
 def parse_target_release(release_option: object, reboot: object = None) -> str:
@@ -112,6 +113,11 @@ def _find_node_problems(name: str, state: NodeUpgradeState, to: str, *, begun: b
     if state.held:
         problems.append(
             f"{name} holds packages back, which blocks the Debian upgrade: apt-mark unhold {' '.join(state.held)}"
+        )
+    if state.foreign_php and not state.newer and not begun:  # an outdated package of Debian's also counts as foreign
+        problems.append(
+            f"{name} has PHP packages that are not Debian's, and would block the next Debian's PHP. Once no site uses "
+            f"them, run there: apt-get purge {' '.join(state.foreign_php)}"
         )
     if state.newer:
         problems.append(

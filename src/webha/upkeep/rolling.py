@@ -40,6 +40,11 @@ def upgrade_or_restart_nodes(
     """
     names = to_tuple(nodes)
     pending_by_node: Mapping[str, PendingWork | None] = get_fact_from_hosts(PendingUpdates, names, upgrade=upgrade)
+    for uri in sorted({uri for pending in pending_by_node.values() if pending for uri in pending.failed_sources}):
+        summary.add_final_note(
+            f"The packages from {uri} get NO updates, because apt cannot read that repository: 'apt-get update' on a "
+            "node shows why. If its key has expired, download the key again, and deploy (docs/php.md)."
+        )
     if dry or "--dry" in sys.argv:
         for name, pending in pending_by_node.items():
             summary.add_final_note(

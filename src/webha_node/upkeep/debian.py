@@ -69,6 +69,7 @@ def gather_upgrade_facts(_: Values, to: str) -> str:
         "boot_loader": boot_loader.find_grub_upgrade_problem(),
         "held": (capture_stdout("apt-mark", "showhold", seconds=60) or "").split(),
         "newer": packages.list_pending_upgrades() if current_release != to and not UPGRADE_RECORD_FILE.exists() else [],
+        "foreign_php": packages.list_foreign_php_packages(),
         "hour": bytes_per_hour,
         "kept": gcache_bytes,
     }
@@ -116,7 +117,8 @@ def upgrade_node_release(values: Values, to: str) -> str:
         )
     if was_interrupted or read_codename() != to or packages.list_pending_upgrades(packages.FULL_UPGRADE_ARGS):
         with _switch_apt_sources(to):
-            packages.refresh_lists()
+            if failed := packages.refresh_lists():
+                raise UpkeepError(f"apt cannot read {', '.join(failed)} for Debian {to}: does it offer that release?")
             if not was_interrupted:
                 _check_and_download_upgrade(to)
             if pacemaker.query_status() is None:  # a DC with a newer Pacemaker does not let an older node join

@@ -10,6 +10,7 @@ from shutil import disk_usage
 
 from webha_node.system.commands import run
 from webha_node.system.files import sync_file_system, write_atomically
+from webha_node.upkeep import sources
 from webha_node.upkeep.values import UpkeepError, require_success
 
 # The wait for another apt. DPkg::Lock::Timeout covers only dpkg's lock, not the lists or downloads.
@@ -63,13 +64,36 @@ _NONINTERACTIVE_ENV = {
 }
 
 
-def refresh_lists() -> None:
-    """Update apt's package lists, however recent they are.
+class _AptError(UpkeepError):
+    """A failed apt command, with what it has printed."""
 
-    One fresh source says nothing about the others.
+    def __init__(self, message: str, output: str) -> None:
+        super().__init__(message)
+        self.output = output
+
+
+def refresh_lists() -> list[str]:
+    """Update apt's package lists, however recent they are. One fresh source says nothing about the others.
+
+    Return the sources that have failed. They must not hold up Debian's updates, so only Debian's own are an error.
     """
-    # Without this option a mirror that cannot be reached is only a warning, and the old lists stay (apt-get(8)).
-    _run_apt(*_APT_GET, "--error-on=any", "update", seconds=1200)
+    debian_uris = sources.list_debian_archive_uris()
+    try:
+        # Without this option a mirror that cannot be reached is only a warning, and the old lists stay (apt-get(8)).
+        _run_apt(*_APT_GET, "--error-on=any", "update", seconds=1200)
+    except _AptError as error:
+        failed = sorted({*re.findall(r"^Err:\d+ (\S+) ", error.output, re.MULTILINE)})
+        if not failed or not debian_uris or any(sources.is_debian_uri(uri, debian_uris) for uri in failed):
+            raise
+        return failed
+    return []
+
+
+def list_foreign_php_packages() -> list[str]:
+    """Return the installed PHP versions and extensions that are not Debian's."""
+    pattern = "?narrow(?installed, ?not(?origin(^Debian))) ?name(^php[0-9])"
+    output = run("apt-cache", "show", "--no-all-versions", pattern, seconds=60).stdout
+    return sorted(re.findall(r"^Package: (\S+)", output, re.MULTILINE))
 
 
 def list_pending_upgrades(apt_args: Sequence[str] = UPGRADE_ARGS) -> list[str]:
@@ -242,5 +266,7 @@ def _run_apt(*command: str, seconds: float) -> str:
         location = f" at {', '.join(failed_match[1].split())}" if failed_match else ""
         lines = [line.strip() for line in (process.stderr or process.stdout).splitlines() if line.strip()]
         output = " ".join(lines[-3:])
-        raise UpkeepError(f"'{command[0]} {command[-1]}' failed{location}: {output} (/var/log/apt/term.log)")
+        raise _AptError(
+            f"'{command[0]} {command[-1]}' failed{location}: {output} (/var/log/apt/term.log)", process.stdout
+        )
     return process.stdout

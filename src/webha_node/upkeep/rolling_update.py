@@ -31,12 +31,12 @@ class UpdatePlan:
     packages: list[str]  # packages that an upgrade would install
     units: list[str]  # units that run replaced code
     machine: str  # reason why a reboot is needed; empty if it is not
+    failed_sources: list[str]  # apt sources that are not Debian's, and could not be read
 
 
 def _build_update_plan(*, upgrade: bool) -> UpdatePlan:
     outdated_units = outdated.find_outdated_units()
-    if upgrade:
-        packages.refresh_lists()
+    failed_sources = packages.refresh_lists() if upgrade else []
     pending = packages.list_pending_upgrades() if upgrade else []
     if boot_loader.GRUB_PACKAGE in pending and (problem := boot_loader.find_grub_upgrade_problem()):
         raise UpkeepError(f"this node {problem}")
@@ -44,6 +44,7 @@ def _build_update_plan(*, upgrade: bool) -> UpdatePlan:
         pending,
         sorted(filter(services.can_restart_unit, outdated_units)),
         outdated.describe_reboot_reason(outdated_units),
+        failed_sources,
     )
 
 

@@ -43,7 +43,7 @@ def _rewrite_source_line(
     if match is None:
         return line
     prefix, uri, separator, suite, rest = match.groups()
-    if not _is_debian_uri(uri, debian_uris):
+    if not is_debian_uri(uri, debian_uris):
         disabled_uris.append(uri)
         return f"{DISABLED_PREFIX}{line}"
     return f"{prefix}{uri}{separator}{_rename_suite(suite, old, new)}{rest}" + line[len(line.rstrip("\n")) :]
@@ -55,7 +55,7 @@ def _rewrite_deb822_stanza(
     uris = _parse_field_values(stanza, "URIs")
     if not uris or [word.lower() for word in _parse_field_values(stanza, "Enabled")] == ["no"]:
         return stanza
-    if not all(_is_debian_uri(uri, debian_uris) for uri in uris):
+    if not all(is_debian_uri(uri, debian_uris) for uri in uris):
         disabled_uris += uris
         remaining_fields = re.sub(
             _FIELD_REGEX.format("Enabled") + r"\n?", "", stanza, flags=re.MULTILINE | re.IGNORECASE
@@ -76,7 +76,7 @@ def _rename_suite(suite: str, old: str, new: str) -> str:
     return re.sub(rf"^(?:{old}|oldstable)(?=$|[-/])", new, suite)
 
 
-def _is_debian_uri(uri: str, debian_uris: Collection[str] | None) -> bool:
+def is_debian_uri(uri: str, debian_uris: Collection[str] | None) -> bool:
     return (
         debian_uris is None or _normalize_uri(uri) in debian_uris or re.search(r"[/.]debian\.org(/|$)", uri) is not None
     )

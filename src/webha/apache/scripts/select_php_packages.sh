@@ -1,7 +1,7 @@
 #!/bin/sh
 # Set the arguments to the PHP packages to install, or refuse if apt lacks a required one.
 # $VERSION: the PHP version
-# $PREFIX: the beginning of the packages' names, with or without that version
+# $PREFIX: the preferred beginning of the packages' names, with or without that version
 # $REQUIRED: the ends of their names
 # $OPTIONAL: the same for packages that may be missing
 
@@ -25,8 +25,16 @@ case $missing in
       "that extension for PHP $VERSION (docs/php.md)" >&2
     exit 1;;
 esac
+# A name without a version brings the repository's default version, which may not be this one.
+choose_name() {
+  if apt-cache depends "$PREFIX-$1" 2> /dev/null | grep -qx "  Depends: php$VERSION-$1"; then
+    echo "$PREFIX-$1"
+  else
+    echo "php$VERSION-$1"
+  fi
+}
 set --
-for suffix in $REQUIRED; do set -- "$@" "$PREFIX-$suffix"; done
+for suffix in $REQUIRED; do set -- "$@" "$(choose_name "$suffix")"; done
 for suffix in $OPTIONAL; do
-  if is_available "$suffix"; then set -- "$@" "$PREFIX-$suffix"; fi
+  if is_available "$suffix"; then set -- "$@" "$(choose_name "$suffix")"; fi
 done

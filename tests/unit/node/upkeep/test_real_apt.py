@@ -5,6 +5,7 @@ import shutil
 import socket
 import subprocess
 import sys
+from hashlib import sha256
 from pathlib import Path
 
 import pytest
@@ -103,6 +104,24 @@ def test_apt_list_refresh_fails_if_a_mirror_is_unreachable(root):
         )
         with pytest.raises(UpkeepError, match=r"'apt-get update' failed.*127\.0\.0\.1"):
             packages.refresh_lists()
+
+
+def test_failed_repository_does_not_hold_up_debians_updates_and_its_php_counts_as_foreign(root):
+    publish_package(root, "php8.2-cli")
+    size, digest = (root / "repo/Packages").stat().st_size, sha256((root / "repo/Packages").read_bytes()).hexdigest()
+    (root / "repo/Release").write_text(
+        f"Origin: Debian\nDate: Thu, 01 Jan 2026 00:00:00 UTC\nSHA256:\n {digest} {size} Packages\n"
+    )
+    assert packages.refresh_lists() == []
+    packages.install_package("php8.2-cli")
+    subprocess.run(["dpkg", "--install", publish_package(root, "php8.4-cli")], check=True, capture_output=True)
+    assert packages.list_foreign_php_packages() == ["php8.4-cli"]
+    (root / "repo/Packages").write_bytes((root / "repo/Packages").read_bytes()[:size])
+    (root / "other").mkdir()
+    (root / "other/InRelease").write_text("-----BEGIN PGP SIGNED MESSAGE-----\n")
+    with (root / "etc/apt/sources.list").open("a") as sources:
+        sources.write(f"deb copy:{root}/other ./\n")
+    assert packages.refresh_lists() == [f"copy:{root}/other"]
 
 
 def test_apt_hook_finds_the_unattended_upgrade_process_and_not_its_short_lived_fork(root):
