@@ -275,6 +275,46 @@ def test_deleted_page_and_its_image_come_back_from_a_restore_point(cluster: Clus
     assert hash_files(tmp_path / "site") == hash_files(cluster.source)
 
 
+def test_undeleted_posts_fit_into_a_site_that_has_changed_meanwhile(cluster: Cluster) -> None:
+    upload = (
+        "$file = wp_upload_bits('mark.png', null, base64_decode('{}') . '{}');"
+        "$image = wp_insert_attachment(['post_title' => 'Mark', 'post_mime_type' => 'image/png'], $file['file']);"
+    )
+    created = run_wordpress(
+        "main",
+        f"""{upload.format(PIXEL, "old")}
+        $author = wp_create_user('writer', wp_generate_password());
+        $top = wp_insert_term('News', 'category')['term_id'];
+        $local = wp_insert_term('Local', 'category', ['parent' => $top])['term_id'];
+        add_term_meta($local, 'colour', 'red');
+        $post = wp_insert_post(['post_title' => 'Soon', 'post_status' => 'future', 'post_author' => $author,
+            'post_date' => date('Y-m-d H:i:s', time() + 300000), 'post_category' => [$local],
+            'post_content' => '<img src="' . $file['url'] . '">']);
+        wp_trash_post($trashed = wp_insert_post(['post_title' => 'Old', 'post_status' => 'publish']));
+        echo "$post $trashed $image $author $top $local";""",
+    )
+    post, trashed, image, author, top, local = created.split()
+    cluster.start_again()
+    newer = run_wordpress(
+        "main",
+        f"""wp_delete_post({post}, true); wp_delete_post({trashed}, true); wp_delete_attachment({image}, true);
+        wp_delete_user({author}); wp_delete_category({local}); wp_delete_category({top});
+        {upload.format(PIXEL, "new")} echo $image;""",
+    )
+    assert "its author is gone" in cluster.run("undelete", "test", "main", "--post", f"{post},{trashed}")
+    state = run_wordpress(
+        "main",
+        f"""$category = get_the_category({post})[0];
+        $read = fn ($id) => substr(file_get_contents(get_attached_file($id)), -3);
+        echo json_encode([$read({image}), $read({newer}), get_post_status({trashed}),
+            str_contains(get_post({post})->post_content, wp_make_link_relative(wp_get_attachment_url({image}))),
+            (bool) wp_next_scheduled('publish_future_post', [{post}]),
+            user_can(get_post({post})->post_author, 'edit_users'),
+            get_category_parents($category), get_term_meta($category->term_id, 'colour')]);""",
+    )
+    assert json.loads(state) == ["old", "new", "draft", True, True, True, "News/Local/", ["red"]]
+
+
 def test_wordpress_itself_is_updated_in_wp_admin_and_promoted(
     cluster: Cluster, published: Path, tmp_path: Path
 ) -> None:

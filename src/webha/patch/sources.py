@@ -49,8 +49,8 @@ class FolderSource:
         if names := components.list_differences(*sides):
             raise ReleaseError(
                 f"{self.folder} differs from the running release, for example in {names[0]}. If that is your change, "
-                f"first deploy it with {TaskHint('site')}. Otherwise, as after a rollback, put the running "
-                "code back into the folder"
+                f"or one that was rolled back and is still wanted, first deploy it with {TaskHint('site')}. Otherwise, "
+                f"put the running code back into the folder: {TaskHint('export')} downloads it"
             )
 
     def build_release(self, patch: PendingPatch) -> Release:

@@ -57,7 +57,7 @@ from webha_node.site.apps import APPS
 from webha_node.site.layout import LOCAL_SUFFIX
 from webha_node.site.model import Site
 from webha_node.site.page_checks import NOTE_PREFIX
-from webha_node.system.hints import TaskHint
+from webha_node.system.hints import OptionHint, TaskHint
 
 
 @operation()
@@ -184,6 +184,11 @@ def rollback(
     )
     if volume is not None and volume.unfinished:
         request = protocol.RecoverChange()
+    if volume is not None and release is None and verdict.action == Action.NOTHING:
+        others = ", ".join(name for name in volume.placed if name != volume.running) or "none"
+        add_final_note(
+            f"A rollback goes back only once. For another release, add {OptionHint('release', 'NAME')}: {others}"
+        )
     yield from apply_release_change(verdict, volumes, request, target or "", where)
 
 

@@ -40,7 +40,7 @@ def announce_posts(origin: ConfiguredSite, target: ConfiguredSite, posts: Sequen
                 NodeRunner(root=target.root).call_program(node, UndeletePosts(origin.name, posts, True)).splitlines()
             )
     except CommandError as error:
-        refuse_run(f"nothing was changed: {error}")
+        refuse_run(str(error))
     if not lines:
         add_final_note(
             f"{target.name} lacks nothing of that. To look at an earlier state, run "
@@ -74,7 +74,7 @@ def undelete_posts(
 
     def add_posts() -> None:
         lines = all_nodes.call_program(node, UndeletePosts(origin.name, posts)).splitlines()
-        add_final_note("\n    ".join([f"{target.name} has these again, as they were on {origin.name}:", *lines]))
+        add_final_note("\n    ".join([f"{target.name} has these again:", *lines]))
         if any(re.match(r"\d+ product,", line) for line in lines):
             add_final_note("Check each product's stock, because later orders have not reduced it.")
 

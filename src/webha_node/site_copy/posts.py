@@ -3,7 +3,7 @@
 import os
 import re
 import shutil
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 from uuid import uuid4
@@ -38,11 +38,11 @@ def undelete_posts(source: Site, target: Site, request: protocol.UndeletePosts) 
         return
     hosts = {"pattern": build_url_pattern(source.hosts.split()), "new_host": target.hosts.split()[0]}
     exported = _call(source, action="export", ids=request.posts, **hosts)
-    planned = _call(target, action="import", ids=request.posts, posts=exported["posts"], is_dry=True)
-    count = _copy_missing_files(source, target, exported["files"], is_dry=request.is_dry)
-    _print_lines(
-        planned if request.is_dry else _call(target, action="import", ids=request.posts, posts=exported["posts"])
-    )
+    posts = {"ids": request.posts, "posts": exported["posts"]}
+    planned = _call(target, action="import", **posts, is_dry=True)
+    moves = dict(planned["moves"])
+    count = _copy_missing_files(source, target, exported["files"], moves, is_dry=request.is_dry)
+    _print_lines(planned if request.is_dry else _call(target, action="import", **posts, moves=moves))
     if count:
         print(f"{count} uploaded {'file' if count == 1 else 'files'}")
 
@@ -56,14 +56,20 @@ def _print_lines(result: dict[str, Any]) -> None:
         print(clean_text(line))
 
 
-def _copy_missing_files(source: Site, target: Site, names: Iterable[object], *, is_dry: bool) -> int:
-    """Copy the uploads that the target lacks, with each site's own rights, and return their number."""
+def _copy_missing_files(
+    source: Site, target: Site, names: Iterable[object], moves: Mapping[str, object], *, is_dry: bool
+) -> int:
+    """Copy the uploads that the target lacks, with each site's own rights, and return their number.
+
+    ``moves`` has the new paths of those whose own path is taken.
+    """
     os.setgroups([])
     os.umask(0o022)
     reader, writer = (find_account(site.root).user for site in (source, target))
     count = 0
     for name in _select_upload_paths(list(names)):
-        path, copy = (Path(site.root, WORDPRESS.uploads, name) for site in (source, target))
+        (new_name,) = _select_upload_paths([moves.get(name)]) or [name]
+        path, copy = Path(source.root, WORDPRESS.uploads, name), Path(target.root, WORDPRESS.uploads, new_name)
         with create_files_as(reader):
             original = open_file(path) if path.is_file() and not path.is_symlink() else None
         if original:
