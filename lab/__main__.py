@@ -101,7 +101,8 @@ def print_status() -> int:
     variant = get_current_variant()
     print(f"lab: up, Debian {suite}" + (f", {variant.name}: {variant.about}" if variant.name != PLAIN else ""))
     for lab_node in (*NODES, *filter(node.is_on, SPARES), *[CLOUD] * cloud.is_enabled()):
-        print(f"  {lab_node.name:8} {lab_node.address}  {_describe_node_state(lab_node)}")
+        address = f"{lab_node.instance.address} in the cloud" if lab_node.instance else lab_node.address
+        print(f"  {lab_node.name:8} {address}  {_describe_node_state(lab_node)}")
     if paths.read_conditions().list_paths():
         print(f"network: {paths.read_conditions()}")
     print(f"page: {gateway.get_page_url()}")
@@ -118,9 +119,9 @@ def change_topology(name: str) -> None:
     print_status()
 
 
-def forward_floating_ip() -> None:
-    with _lock_running_lab(CLOUD):
-        print(f"from outside: ip netns exec {network.CLIENT_NAMESPACE} curl http://{cloud.forward_floating_ip()}/")
+def plug_node(lab_node: Node, port: str) -> None:
+    with _lock_running_lab(lab_node):
+        cloud.plug_node(lab_node, port)
 
 
 def _describe_node_state(lab_node: Node) -> str:
@@ -345,7 +346,9 @@ def _parse_arguments() -> argparse.Namespace:
     subparser.add_argument(
         "--variant", choices=VARIANTS, help=f"machines of another kind; default: what is up, or {PLAIN}"
     )
-    subparser.add_argument("--cloud", action="store_true", help="and an OpenStack: Debian's own Keystone and Neutron")
+    subparser.add_argument(
+        "--cloud", action="store_true", help="and an OpenStack: Debian's own Keystone, Neutron and OVN"
+    )
     subparser.add_argument(
         "--vm",
         type=_parse_vm_option,
@@ -359,7 +362,9 @@ def _parse_arguments() -> argparse.Namespace:
     subparsers.add_parser("reset", help="three bare nodes again, of the same suite and variant")
     subparser = subparsers.add_parser("topology", help="rewire the network; all nodes lose power and boot again")
     subparser.add_argument("name", choices=topology.TOPOLOGIES)
-    subparsers.add_parser("forward", help="forward the floating IP that the lab's OpenStack has associated")
+    subparser = subparsers.add_parser("plug", help="boot a node as an instance of the lab's OpenStack, until a reset")
+    subparser.add_argument("node", choices=_NODES_BY_NAME, metavar="NODE")
+    subparser.add_argument("port", metavar="PORT", help="the name or ID of a Neutron port")
     subparser = subparsers.add_parser(
         "reference", help="copy the deployed site to a single stock Debian server, nodoha5"
     )
@@ -417,8 +422,10 @@ def _dispatch_subcommand(arguments: argparse.Namespace) -> int:
     match arguments.verb:
         case "up":
             start_lab(arguments.suite, arguments.variant, arguments.cloud, arguments.vm)
-        case "down" | "reset" | "forward":
-            {"down": stop_lab, "reset": reset_lab, "forward": forward_floating_ip}[arguments.verb]()
+        case "down" | "reset":
+            {"down": stop_lab, "reset": reset_lab}[arguments.verb]()
+        case "plug":
+            plug_node(_NODES_BY_NAME[arguments.node], arguments.port)
         case "reference":
             copy_site_to_reference(arguments.site)
         case "status":

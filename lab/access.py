@@ -10,8 +10,7 @@ from pathlib import Path
 
 from lab import bmc
 from lab.cgroup import Cgroup
-from lab.layout import CLOUD, NODES, RUN_DIR, SPARES, STATE_DIR, Node, run_command
-from lab.network import build_hub_command
+from lab.layout import CLOUD, HUB_NAMESPACE, NODES, RUN_DIR, SPARES, STATE_DIR, Node, run_command
 from lab.patience import scale_timeout
 from lab.variant import get_current_variant
 
@@ -62,11 +61,15 @@ def restore_host_keys() -> None:
 
 
 def build_ssh_command(node: Node, *command: str, user: str = "root", **extra_options: object) -> list[str]:
-    """Return the ssh command line for a node. The user's own ssh configuration is ignored."""
+    """Return the ssh command line for a node. The user's own ssh configuration is ignored.
+
+    An instance of the cloud is reached from its own network namespace, whatever its security group says.
+    """
     options = {
         "IdentityFile": CLIENT_KEY,
         "IdentitiesOnly": "yes",
         "UserKnownHostsFile": KNOWN_HOSTS,
+        "HostKeyAlias": node.address,
         "StrictHostKeyChecking": "yes",
         "ConnectTimeout": int(scale_timeout(5, node)) if node.vm_kind else 5,
         "KexAlgorithms": "curve25519-sha256",  # OpenSSH 9.2's default, sntrup761, takes a third of a second
@@ -75,7 +78,8 @@ def build_ssh_command(node: Node, *command: str, user: str = "root", **extra_opt
         **extra_options,
     }
     flags = [word for name, value in options.items() for word in ("-o", f"{name}={value}")]
-    return build_hub_command("ssh", "-F", "none", *flags, f"{user}@{node.address}", *command)
+    namespace, address = (node.name, "127.0.0.1") if node.instance else (HUB_NAMESPACE, node.address)
+    return ["ip", "netns", "exec", namespace, "ssh", "-F", "none", *flags, f"{user}@{address}", *command]
 
 
 def build_shared_ssh_command(node: Node, *command: str) -> list[str]:

@@ -1,19 +1,19 @@
-"""The lab's OpenStack: an extra node that runs Debian's Keystone and Neutron API.
+"""The lab's OpenStack: an extra node that runs Debian's Keystone, Neutron and OVN.
 
-The node is built once and cached as an image. Only the API is real; the lab forwards the packets itself. It provides an
-external network namespace, ``client``, and NAT rules in the hub that do what a Neutron router does for an associated
-floating IP. ``script/lab forward`` installs those rules for the address that Neutron has associated.
+The node is built once and cached as an image. There is no Nova: :func:`plug_node` makes a node an instance.
 """
 
 import hashlib
+import json
 import os
 import subprocess
 import sys
+from dataclasses import asdict
 from pathlib import Path
 
-from lab import access, image, network, node
+from lab import access, hypervisor, image, node
 from lab.access import CLOUDS_YAML
-from lab.layout import CLOUD, RUN_DIR, STATE_DIR, VIP, LabError, run_command
+from lab.layout import CLOUD, EXTERNAL_GATEWAY, RUN_DIR, STATE_DIR, Instance, LabError, Node, run_command
 from lab.network import build_hub_command
 from lab.patience import wait_for_condition
 lazy from lab import tenant
@@ -34,7 +34,7 @@ def create_cloud() -> None:
     cloud_image = _ensure_cloud_image()
     _boot_from_layers(cloud_image, image.ensure_base_image(_SUITE))
     _wait_for_api()
-    network.create_external_client()
+    hypervisor.connect_external_network()
     _write_clouds_yaml()
 
 
@@ -44,17 +44,25 @@ def ensure_running() -> None:
         node.switch_on(CLOUD)
         node.wait_until_reachable(CLOUD, bare=False)
         _wait_for_api()
+        hypervisor.connect_external_network()
 
 
-def forward_floating_ip() -> str:
-    """Forward the floating IP that the project has associated with the virtual IP, and return it."""
-    listing = ("--os-cloud", "lab", "floating", "ip", "list", "--fixed-ip-address", VIP, "-f", "value")
-    client = ("env", f"OS_CLIENT_CONFIG_FILE={CLOUDS_YAML}", str(Path(sys.executable).with_name("openstack")))
-    address = run_command(*build_hub_command(*client, *listing, "-c", "Floating IP Address")).strip()
-    if not address:
-        raise LabError(f"no floating IP is associated with {VIP}: deploy with --data openstack_cloud=lab")
-    network.forward_floating_ip(address)
-    return address
+def plug_node(lab_node: Node, port: str) -> None:
+    """Bind a Neutron port, given by its name or ID, and boot a container node with it as its only network."""
+    if not is_enabled():
+        raise LabError("the lab has no cloud: script/lab up --cloud")
+    if lab_node is CLOUD or lab_node.vm_kind:
+        raise LabError(f"{lab_node.name} cannot be plugged into the cloud: only container nodes can")
+    if not lab_node.disk.exists():
+        raise LabError(f"{lab_node.name} has no disk: script/lab renew {lab_node.name}")
+    binding = build_hub_command(sys.executable, "-P", "-m", "lab.nova", port)
+    instance = Instance(**json.loads(run_command("env", f"OS_CLIENT_CONFIG_FILE={CLOUDS_YAML}", *binding)))
+    node.switch_off(lab_node)
+    lab_node.instance_file.write_text(json.dumps(asdict(instance)))
+    proxy = f'Acquire::http::Proxy "http://{EXTERNAL_GATEWAY}:3142";\n'
+    (lab_node.root / "etc/apt/apt.conf.d/91lab-cloud").write_text(proxy)
+    node.switch_on(lab_node)
+    node.wait_until_reachable(lab_node, bare=False)
 
 
 def remove_cloud() -> None:
@@ -62,7 +70,6 @@ def remove_cloud() -> None:
     CLOUDS_YAML.unlink(missing_ok=True)
     node.switch_off(CLOUD)
     node.discard_disk(CLOUD)
-    network.remove_external_client()
 
 
 def _boot_from_layers(*layers: Path) -> None:
@@ -82,7 +89,7 @@ def _ensure_cloud_image() -> Path:
     recipe = "\n".join([base.name, _INSTALL_SCRIPT.read_text(), _TENANT_SCRIPT.read_text()])
     cloud_image = STATE_DIR / "images" / f"cloud-{hashlib.sha256(recipe.encode()).hexdigest()[:12]}"
     if not cloud_image.exists():
-        print("lab: building the cloud (once on this machine, about two minutes)", file=sys.stderr)
+        print("lab: building the cloud (once on this machine, about four minutes)", file=sys.stderr)
         _build_cloud_image(base, cloud_image)
     return cloud_image
 
@@ -100,7 +107,9 @@ def _build_cloud_image(base: Path, cloud_image: Path) -> None:
             check=False,
         )
         if install_result.returncode != 0:
-            raise LabError(f"Keystone and Neutron could not be installed: {_read_last_line(log)} (all of it: {log})")
+            raise LabError(
+                f"Keystone, Neutron and OVN could not be installed: {_read_last_line(log)} (all of it: {log})"
+            )
         _wait_for_api()
         _write_clouds_yaml()
         tenant_result = subprocess.run(

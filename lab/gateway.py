@@ -72,9 +72,7 @@ def _start_gateway() -> None:
     ]
     (config_dir / "acng.conf").write_text("\n".join([*settings, ""]))
     _CGROUP.start("apt-cacher-ng", "-c", str(config_dir), log=RUN_DIR / "apt-cacher-ng.log")
-    _start_relay(
-        "packages", f"TCP-LISTEN:3142,bind={GATEWAY},fork,reuseaddr", f"TCP:127.0.0.1:{cache_port}", from_host=False
-    )
+    _start_relay("packages", "TCP-LISTEN:3142,fork,reuseaddr", f"TCP:127.0.0.1:{cache_port}", from_host=False)
     page_port = _find_free_port([8080, *range(8081, 8100)])
     _start_relay(
         "page",

@@ -1,5 +1,6 @@
 """Names, addresses and paths of the lab, and its exception class."""
 
+import json
 import os
 import re
 import subprocess
@@ -17,6 +18,7 @@ VARIANT_FILE = RUN_DIR / "variant"  # names the nodes' variant (lab/variant.py)
 
 HUB_NAMESPACE = "webha-lab"  # network namespace of the bridge; each node's namespace is named after the node
 GATEWAY = "10.0.0.1"
+EXTERNAL_GATEWAY = "172.22.0.1"  # the hub in the network of the cloud's floating IPs
 VIP = "10.0.0.250"
 DOMAIN = "gonzalonazareno.com"
 SUITES = ("trixie", "bookworm")
@@ -24,6 +26,17 @@ SUITES = ("trixie", "bookworm")
 
 class LabError(Exception):
     """A lab failure, with a one-line message that says what is wrong and what to do."""
+
+
+@dataclass(frozen=True)
+class Instance:
+    """The Neutron port that a node is plugged into. ``address`` has a prefix length."""
+
+    port: str
+    mac: str
+    address: str
+    gateway: str
+    mtu: int
 
 
 @dataclass(frozen=True)
@@ -74,6 +87,21 @@ class Node:
         return self.disk / "disk.raw"
 
     @property
+    def instance_file(self) -> Path:
+        return self.disk / "instance.json"
+
+    @property
+    def instance(self) -> Instance | None:
+        """The node's port in the cloud, or None if the node is on the hub's bridge."""
+        is_instance = os.access(self.instance_file, os.R_OK)
+        return Instance(**json.loads(self.instance_file.read_text())) if is_instance else None
+
+    @property
+    def cable_namespace(self) -> str:
+        """The network namespace that has the other end of the node's link."""
+        return CLOUD.name if self.instance else HUB_NAMESPACE
+
+    @property
     def console(self) -> Path:
         return RUN_DIR / f"{self.name}.console"
 
@@ -103,7 +131,7 @@ SPARES = (
     Node("nodoha5", "10.0.0.137", "02:00:0a:00:00:89"),
 )
 
-CLOUD = Node("cloud", "10.0.0.2", "02:00:0a:00:00:02")  # Keystone and Neutron; needs `up --cloud`
+CLOUD = Node("cloud", "10.0.0.2", "02:00:0a:00:00:02")  # Keystone, Neutron and OVN; needs `up --cloud`
 
 
 @cache

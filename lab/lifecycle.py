@@ -184,6 +184,8 @@ def save_cluster(save_name: str) -> None:
     """
     if with_brick_disk := [lab_node.name for lab_node in NODES if lab_node.brick.is_mount()]:
         raise LabError(f"{', '.join(with_brick_disk)}: a separate brick disk cannot be saved")
+    if instances := [lab_node.name for lab_node in NODES if lab_node.instance]:
+        raise LabError(f"{', '.join(instances)}: an instance of the cloud cannot be saved")
     powered_off = [lab_node.name for lab_node in NODES if not node.is_on(lab_node)]
     if powered_off:
         raise LabError(f"{', '.join(powered_off)} is off: script/lab up")
@@ -275,9 +277,9 @@ def clear_faults() -> None:
         limits.unpin_from_cpus(lab_node)
         if lab_node.isolation_marker.exists():
             node.set_cable(lab_node, plugged=True)
-    run_for_each_node(boot_node)
     if cloud.is_enabled():
         cloud.ensure_running()
+    run_for_each_node(boot_node)
 
 
 def boot_node(lab_node: Node) -> None:
@@ -307,7 +309,6 @@ def _tear_down_lab() -> None:
     for lab_node in (*NODES, *SPARES, CLOUD):
         network.remove_node_network(lab_node)
         node.discard_disk(lab_node)
-    network.remove_external_client()
     topology.remove_namespaces()
     for guest in visitor.GUESTS:
         visitor.remove_guest(guest)

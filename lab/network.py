@@ -5,25 +5,11 @@ No part of it is in the host's namespace. The hub has no default route, so no pa
 
 from pathlib import Path
 
-from lab import topology
-from lab.layout import (
-    CLOUD,
-    DOMAIN,
-    GATEWAY,
-    HUB_NAMESPACE,
-    NODES,
-    SPARES,
-    VIP,
-    LabError,
-    Node,
-    run_command,
-)
+from lab import hypervisor, topology
+from lab.layout import CLOUD, DOMAIN, GATEWAY, HUB_NAMESPACE, NODES, SPARES, LabError, Node, run_command
 from lab.patience import wait_for_condition
 
 BRIDGE, BRIDGE_MAC = "hub", "02:00:0a:00:00:01"
-CLIENT_NAMESPACE = "client"  # namespace of an external client in the floating IP network
-EXTERNAL_NETWORK = "172.22.0.0/16"
-_ROUTER_ADDRESS, _CLIENT_ADDRESS = "172.22.0.1", "172.22.0.10"
 _HUB_ETC_DIR = Path("/etc/netns") / HUB_NAMESPACE  # `ip netns exec` mounts these files over those in /etc
 
 
@@ -31,11 +17,11 @@ def has_namespace(namespace: str) -> bool:
     return (Path("/run/netns") / namespace).exists()
 
 
-def has_cable(name: str) -> bool:
-    """Return True if the hub has a link with this name: a container's veth or a VM's tap device."""
+def has_cable(name: str, namespace: str = HUB_NAMESPACE) -> bool:
+    """Return True if the namespace has a link with this name: a container's veth or a VM's tap device."""
     return (
-        has_namespace(HUB_NAMESPACE)
-        and name in run_command("ip", "-n", HUB_NAMESPACE, "-brief", "link", "show").replace("@", " ").split()
+        has_namespace(namespace)
+        and name in run_command("ip", "-n", namespace, "-brief", "link", "show").replace("@", " ").split()
     )
 
 
@@ -86,114 +72,47 @@ def create_node_network(node: Node) -> None:
     remove_node_network(node)
     if node.vm_kind:
         run_command("ip", "-n", HUB_NAMESPACE, "tuntap", "add", "dev", node.name, "mode", "tap")
+        run_command("ip", "-n", HUB_NAMESPACE, "link", "set", node.name, "master", BRIDGE)
     else:
         _create_namespace(node)
-    run_command("ip", "-n", HUB_NAMESPACE, "link", "set", node.name, "master", BRIDGE)
-    if not node.vm_kind:
-        topology.configure_node(node)
     if not node.isolation_marker.exists():
-        run_command("ip", "-n", HUB_NAMESPACE, "link", "set", node.name, "up")
+        run_command("ip", "-n", node.cable_namespace, "link", "set", node.name, "up")
 
 
 def _create_namespace(node: Node) -> None:
-    """Create a container's network namespace, with its address and a veth pair to the hub."""
+    """Create a container's network namespace, with its address and a veth pair to the hub or the cloud's switch."""
     run_command("ip", "netns", "add", node.name)
     run_command("ip", "-n", node.name, "link", "set", "lo", "up")
     veth_arguments = ["type", "veth", "peer", "name", "eth0", "address", node.mac, "netns", node.name]
-    run_command("ip", "-n", HUB_NAMESPACE, "link", "add", node.name, *veth_arguments)
+    run_command("ip", "-n", node.cable_namespace, "link", "add", node.name, *veth_arguments)
+    if node.instance:
+        hypervisor.connect_instance(node.name, node.instance)
+        return
     run_command("ip", "-n", node.name, "address", "add", f"{node.address}/24", "broadcast", "+", "dev", "eth0")
     run_command("ip", "-n", node.name, "link", "set", "eth0", "up")
-    # External clients are answered through the gateway, as behind a router's DNAT. There is no default route, so no
-    # packet can leave the lab.
-    run_command("ip", "-n", node.name, "route", "add", EXTERNAL_NETWORK, "via", GATEWAY)
+    run_command("ip", "-n", HUB_NAMESPACE, "link", "set", node.name, "master", BRIDGE)
+    topology.configure_node(node)
 
 
 def remove_node_network(node: Node) -> None:
     """Remove a node's network links and namespace."""
-    remove_link_and_namespace(topology.get_public_cable(node))
-    remove_link_and_namespace(node.name)
+    remove_link_and_namespace(hypervisor.EXTERNAL_CABLE if node is CLOUD else topology.get_public_cable(node))
+    remove_link_and_namespace(node.name, node.cable_namespace)
 
 
-def remove_link_and_namespace(name: str) -> None:
-    """Remove the hub link and the network namespace with this name.
+def remove_link_and_namespace(name: str, link_namespace: str = HUB_NAMESPACE) -> None:
+    """Remove the link and the network namespace with this name.
 
     The link is deleted first, because the kernel removes a deleted namespace's links only after a delay.
     """
-    if has_cable(name):
-        run_command("ip", "-n", HUB_NAMESPACE, "link", "delete", name)
+    if has_cable(name, link_namespace):
+        run_command("ip", "-n", link_namespace, "link", "delete", name)
     if has_namespace(name):
         run_command("ip", "netns", "delete", name)
 
 
-_FLOATING_IP_RULES = """
-table ip webha-lab
-flush table ip webha-lab
-table ip webha-lab {{
-    chain arriving {{
-        type nat hook prerouting priority dstnat;
-        ip daddr {address} dnat to {vip}
-    }}
-    chain starting_here {{
-        type nat hook output priority -100;
-        ip daddr {address} dnat to {vip}
-    }}
-    chain leaving {{
-        type nat hook postrouting priority srcnat;
-        ip saddr {vip} oifname "{client}" snat to {address}
-    }}
-}}
-"""
-
-
-def create_external_client() -> None:
-    """Create the external client. It reaches the site only after :func:`forward_floating_ip`."""
-    remove_external_client()
-    run_command("ip", "netns", "add", CLIENT_NAMESPACE)
-    run_command("ip", "-n", CLIENT_NAMESPACE, "link", "set", "lo", "up")
-    run_command(
-        "ip",
-        "-n",
-        HUB_NAMESPACE,
-        "link",
-        "add",
-        CLIENT_NAMESPACE,
-        "type",
-        "veth",
-        "peer",
-        "name",
-        "eth0",
-        "netns",
-        CLIENT_NAMESPACE,
-    )
-    for namespace, link, address in (
-        (HUB_NAMESPACE, CLIENT_NAMESPACE, _ROUTER_ADDRESS),
-        (CLIENT_NAMESPACE, "eth0", _CLIENT_ADDRESS),
-    ):
-        run_command("ip", "-n", namespace, "address", "add", f"{address}/16", "dev", link)
-        run_command("ip", "-n", namespace, "link", "set", link, "up")
-
-
-def forward_floating_ip(address: str) -> None:
-    """Install NAT rules that imitate a Neutron router with the floating IP ``address``."""
-    run_command("ip", "-n", HUB_NAMESPACE, "address", "replace", f"{address}/32", "dev", CLIENT_NAMESPACE)
-    run_command(*build_hub_command("sysctl", "-q", "-w", "net.ipv4.ip_forward=1"))
-    run_command(
-        *build_hub_command("nft", "-f", "-"),
-        stdin=_FLOATING_IP_RULES.format(address=address, vip=VIP, client=CLIENT_NAMESPACE),
-    )
-
-
-def remove_external_client() -> None:
-    if (
-        has_namespace(HUB_NAMESPACE)
-        and "table ip webha-lab" in run_command(*build_hub_command("nft", "list", "tables")).splitlines()
-    ):
-        run_command(*build_hub_command("nft", "delete", "table", "ip", "webha-lab"))
-    remove_link_and_namespace(CLIENT_NAMESPACE)
-
-
 def set_link_down(node: Node) -> None:
-    run_command("ip", "-n", HUB_NAMESPACE, "link", "set", node.name, "down")
+    run_command("ip", "-n", node.cable_namespace, "link", "set", node.name, "down")
 
 
 def set_link_up(node: Node) -> None:
@@ -201,10 +120,10 @@ def set_link_up(node: Node) -> None:
 
     The kernel takes up to a second to notice the carrier.
     """
-    run_command("ip", "-n", HUB_NAMESPACE, "link", "set", node.name, "up")
+    run_command("ip", "-n", node.cable_namespace, "link", "set", node.name, "up")
     if node.vm_kind:  # the other end belongs to the guest (see vm.set_carrier)
         return
-    ends = ((HUB_NAMESPACE, node.name), (node.name, "eth0"))
+    ends = ((node.cable_namespace, node.name), (node.name, "eth0"))
     wait_for_condition(
         lambda: all(
             "state UP" in run_command("ip", "-n", namespace, "-o", "link", "show", link) for namespace, link in ends

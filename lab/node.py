@@ -160,7 +160,7 @@ def switch_off(node: Node) -> None:
     The link goes down first. Otherwise the kernel would close the node's connections, and its peers would notice at
     once.
     """
-    if network.has_cable(node.name):
+    if network.has_cable(node.name, node.cable_namespace):
         network.set_link_down(node)
     access.close_shared_connection(node)
     lift_disk_fault(node)
@@ -184,7 +184,7 @@ def set_cable(node: Node, *, plugged: bool) -> None:
         node.isolation_marker.unlink(missing_ok=True)
     else:
         node.isolation_marker.touch()
-    if network.has_cable(node.name):
+    if network.has_cable(node.name, node.cable_namespace):
         (network.set_link_up if plugged else network.set_link_down)(node)
         if node.vm_kind:
             vm.set_carrier(node, up=plugged)

@@ -34,7 +34,7 @@ def cut_power(*nodes: Node) -> dict[str, bool]:
 
     def finish_cut(node: Node) -> bool:
         try:
-            if network.has_cable(node.name):
+            if network.has_cable(node.name, node.cable_namespace):
                 network.set_link_down(node)
             if node in with_own_disk:
                 for loop_disk in disk.list_disks(node):

@@ -1,8 +1,8 @@
 """The contents of the lab's cloud: two isolated projects, each with a copy of the nodes' network.
 
 This module runs once, when the cloud image is built. It runs in the hub namespace, with OS_CLIENT_CONFIG_FILE pointing
-to the output of :func:`render_clouds_yaml`. A real OpenStack creates the instances' ports when it starts the three
-machines; here the administrator account creates them.
+to the output of :func:`render_clouds_yaml`. The nodes' ports have the addresses that the nodes have on the hub's
+bridge, so a deployed cluster can be plugged into them.
 """
 
 import sys
@@ -14,7 +14,7 @@ from openstack.connection import Connection
 from openstack.exceptions import HttpException, SDKException
 from openstack.identity.v3._proxy import Proxy as IdentityV3
 
-from lab.layout import CLOUD, GATEWAY, NODES
+from lab.layout import CLOUD, EXTERNAL_GATEWAY, GATEWAY, NODES
 
 PASSWORD = "lab-secret-4711"  # only the lab can reach this cloud; tests search all output for it
 _AUTH_URL = f"http://{CLOUD.address}:5000/v3"
@@ -72,7 +72,12 @@ def _create_external_network(admin: Connection) -> str:
         name="externa", is_router_external=True, provider_network_type="flat", provider_physical_network="external"
     )
     admin.network.create_subnet(
-        network_id=network.id, name="externa", ip_version=4, cidr="172.22.0.0/16", is_dhcp_enabled=False
+        network_id=network.id,
+        name="externa",
+        ip_version=4,
+        cidr="172.22.0.0/16",
+        gateway_ip=EXTERNAL_GATEWAY,
+        is_dhcp_enabled=False,
     )
     return str(network.id)
 

@@ -204,4 +204,3 @@ def cloud(machines: Machines) -> None:
 def associated_floating_ip(cloud: None) -> None:  # noqa: ARG001 (needed before)
     if list_floating_ips().get(FLOATING_IP) != nodes.VIP or list_nodes_allowing_vip() != set(nodes.ADDRESSES):
         nodes.converge("tasks/cloud.py", *CLOUD_OPTIONS)
-    nodes.lab("forward")
