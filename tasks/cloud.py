@@ -4,8 +4,8 @@ Manages a port for the virtual IP, the nodes' allowed address pairs and the floa
 """
 
 from webha.cloud import operations as cloud
-from webha.cloud.decisions import build_desired_cloud
 from webha.run import arguments, context, summary
+from webha.steps import cloud_ports
 
 context.validate_settings()
 data = context.get_settings()
@@ -15,17 +15,8 @@ if cloud_name is None:
     if arguments.get_deploy_files() == ["cloud.py"]:
         summary.add_deploy_note("openstack_cloud is None: the OpenStack step is skipped.")
 else:
-    context.require_control_host()
-    desired = build_desired_cloud(data, context.load_inventory_nodes())
-
-    cloud.vip_port(name="Cloud: port for the virtual IP", cloud_name=cloud_name, wanted=desired)
-
-    cloud.address_pairs(name="Cloud: virtual IP allowed on every port", cloud_name=cloud_name, wanted=desired)
-
-    if desired.security_group is not None:
-        cloud.security_group(name="Cloud: security group", cloud_name=cloud_name, wanted=desired)
-
-        cloud.attach_security_group(name="Cloud: security group on every port", cloud_name=cloud_name, wanted=desired)
+    cloud_ports.prepare_ports()  # a whole deploy has done this before its network check
+    desired = cloud_ports.read_desired_cloud()
 
     cloud.floating_ip(name="Cloud: floating IP", cloud_name=cloud_name, wanted=desired)
 

@@ -23,6 +23,7 @@ from webha.run import context, prefetch, summary, survey
 from webha.run.distribution import Distribution
 from webha.site.facts import SiteInstallation
 from webha.site.upload_links import ForeignLinks, build_link_arguments
+from webha.steps import cloud_ports
 
 tolerate_absent_nodes()
 
@@ -50,7 +51,7 @@ if context.is_cluster_node():
         summary.add_final_note(ambiguity)
 
     survey.run_preflight_check(
-        lambda machines: check_machines(machines, addresses, list_ports(data)),
+        lambda machines: check_machines(cloud_ports.ignore_own_port(machines), addresses, list_ports(data)),
         Machine(),
         heading="these machines cannot become the cluster, nothing was changed:",
         vip=data.active_address,

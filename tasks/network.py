@@ -1,6 +1,6 @@
 """Check the network between the nodes before one joins, and let TCP cope with a path that loses large packets.
 
-The how-to assumes a perfect network. See docs/network.md.
+The how-to assumes a perfect network. On OpenStack, the nodes' ports are prepared first. See docs/network.md.
 """
 
 from webha.deployment import run as deployment
@@ -9,6 +9,9 @@ from webha.machine import operations as machine
 from webha.network import operations as network
 from webha.programs.values import install_programs
 from webha.run import context, survey
+from webha.steps import cloud_ports
+
+cloud_ports.prepare_ports()
 
 if context.is_cluster_node():
     nodes = deployment.start_step("network")

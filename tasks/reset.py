@@ -38,17 +38,6 @@ plan = reset.plan_reset(data.layer, data.confirm, data.cluster_name)
 if plan.refusal:
     raise PyinfraError(plan.refusal)
 
-if "cloud" in plan.layers:
-    if data.openstack_cloud is None:
-        summary.add_final_note("openstack_cloud is None: nothing is looked for in OpenStack.")
-    else:
-        context.require_control_host()
-        cloud.remove_cloud_resources(
-            name="Reset cloud: our objects in OpenStack",
-            cloud_name=data.openstack_cloud,
-            wanted=build_desired_cloud(data, context.load_inventory_nodes()),
-        )
-
 if context.is_cluster_node():
     nodes = deployment.start_command()
     data = context.get_settings()
@@ -126,3 +115,15 @@ if context.is_cluster_node():
         deploy_lock.remove_journal_on_success()
 
     summary.add_result_note("The secrets in secrets/ are kept; remove that folder to have new ones made.")
+
+# This comes last, because the nodes may need the security group to reach each other.
+if "cloud" in plan.layers:
+    if data.openstack_cloud is None:
+        summary.add_final_note("openstack_cloud is None: nothing is looked for in OpenStack.")
+    else:
+        context.require_control_host()
+        cloud.remove_cloud_resources(
+            name="Reset cloud: our objects in OpenStack",
+            cloud_name=data.openstack_cloud,
+            wanted=build_desired_cloud(data, context.load_inventory_nodes()),
+        )

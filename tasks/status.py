@@ -18,6 +18,7 @@ from webha.deployment import run as deployment
 from webha.run import context, login_errors, survey
 from webha.site.served_files import list_served_writable_folders
 from webha.status import brick_recheck, slow_checks
+from webha.status.cloud import ProjectQuery
 from webha.status.decisions import build_report
 from webha.status.facts import STATUS_TIMEOUT_SECONDS, Status
 from webha.status.html_page import build_status_page
@@ -43,6 +44,7 @@ if context.is_cluster_node():
         brick_recheck.compare_bricks_now()
     start_further_site_queries(host.name, data)
 nodes = context.load_inventory_nodes()
+cloud_query = context.get_run().get_part(ProjectQuery)
 node_index = [node.name for node in nodes].index(host.name) if context.is_cluster_node() else 0
 node_states = survey.collect_from_nodes(
     Status(),
@@ -69,8 +71,9 @@ node_states = survey.collect_from_nodes(
 if node_states is not None:
     node_states = add_further_sites(node_states)
     names = tuple(node.name for node in nodes)
-    login_errors.examine_sessions(host.state.inventory.get_host(name) for name in names if not node_states.get(name))
-    expected = ExpectedStack(names, data, login_errors.get_advice(names))
+    absent = [name for name in names if not node_states.get(name)]
+    login_errors.examine_sessions(map(host.state.inventory.get_host, absent))
+    expected = ExpectedStack(names, data, login_errors.get_advice(names), cloud_query.find_problems(absent))
     status_report = build_report(node_states, expected)
     for site_name in list_sites_to_recheck(status_report, data):
         node_states = repeat_slow_checks(node_states, data.by_site[site_name])

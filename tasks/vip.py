@@ -9,8 +9,7 @@ from pyinfra import local
 from pyinfra.context import host
 
 from webha.apache import operations as apache
-from webha.cloud.decisions import build_desired_cloud
-from webha.cloud.operations import trusted_floating_ip
+from webha.cloud import operations as cloud
 from webha.cluster import address_resources, election
 from webha.cluster import operations as cluster
 from webha.cluster.catch_up import lift_bans
@@ -21,9 +20,11 @@ from webha.machine.releases import require_same_release
 from webha.proxy.rendering import report_idle_nodes
 from webha.run import context, summary
 from webha.run.folder import task
-from webha.steps import failover_services
+from webha.steps import cloud_ports, failover_services
 from webha.vip import manifest
 from webha.vip.summary_rows import build_site_rows
+
+cloud_ports.prepare_ports()  # a whole deploy has done this before its network check
 
 task("fencing")  # not local.include: a folder from an earlier `webha init` has no file for this step
 
@@ -33,6 +34,8 @@ if context.is_cluster_node():
     require_same_release()
     data = context.get_settings()
     timers = context.get_failover_timers()
+    schemes = ("http",) if data.https == "off" else ("http", "https")
+    desired_cloud = cloud_ports.read_desired_cloud()
 
     followers = address_resources.build_follower_resources(data, timers.vip_monitor_interval)
 
@@ -50,6 +53,9 @@ if context.is_cluster_node():
     )
 
     failover_services.run_services(data, nodes)
+
+    if data.openstack_cloud:
+        cloud.keep_previous_vip(name="VIP: former address kept", cloud_name=data.openstack_cloud, wanted=desired_cloud)
 
     # §2.3.3 and §2.3.4: the IPaddr2 and Apache resources, with their colocation and order.
     cluster.cib_objects(
@@ -84,7 +90,7 @@ if context.is_cluster_node():
         address=data.active_address,
         resource=manifest.VIP_RESOURCE,
         site=data.cluster_name,
-        schemes=("http",) if data.https == "off" else ("http", "https"),
+        schemes=schemes,
         empty=not data.site.install,
         active_only=not is_vip_shared,
         _if=lambda: context.is_first_node() or not is_vip_shared,
@@ -98,12 +104,21 @@ if context.is_cluster_node():
         next="webha status; see docs/README.md and docs/site-down.md",
     )
 
-# §2.3.3: the OpenStack port of the virtual IP, and its floating IP.
+# §2.3.3: the floating IP in OpenStack.
 local.include("tasks/cloud.py")
 
-if context.is_cluster_node() and data.trusts_allocated_ip:
-    trusted_floating_ip(
-        name="VIP: floating IP is a trusted host",
-        cloud_name=str(data.openstack_cloud),
-        wanted=build_desired_cloud(data, nodes),
-    )
+if context.is_cluster_node() and data.openstack_cloud:
+    if data.trusts_allocated_ip:
+        cloud.trusted_floating_ip(
+            name="VIP: floating IP is a trusted host", cloud_name=data.openstack_cloud, wanted=desired_cloud
+        )
+
+    if data.network_checks:
+        cloud.floating_ip_reachable(
+            name="VIP: site is reachable from outside",
+            cloud_name=data.openstack_cloud,
+            wanted=desired_cloud,
+            schemes=schemes,
+            is_public=not data.web_sources,
+            _if=context.is_first_node,
+        )

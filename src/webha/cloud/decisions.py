@@ -18,7 +18,10 @@ from webha.settings.schema import Settings
 
 @dataclass(frozen=True)
 class DesiredCloud:
-    """The desired OpenStack configuration. ``nodes`` holds the name and IP address of each node."""
+    """The desired OpenStack configuration. ``nodes`` holds the name and IP address of each node.
+
+    The ``absent`` nodes are down. Their instances may have been deleted, so they need not have a port.
+    """
 
     cluster: str
     vip: str
@@ -30,6 +33,7 @@ class DesiredCloud:
     security_group: str | None = None
     # The ports of all layers, from which the security group gets its rules.
     ports: tuple[stack_ports.Port, ...] = field(default=(), repr=False)
+    absent: tuple[str, ...] = ()
 
     @property
     def addresses(self) -> tuple[str, ...]:
@@ -60,7 +64,7 @@ class DesiredCloud:
         )
 
 
-def build_desired_cloud(settings: Settings, nodes: Iterable[Node]) -> DesiredCloud:
+def build_desired_cloud(settings: Settings, nodes: Iterable[Node], absent: Iterable[str] = ()) -> DesiredCloud:
     """Return the desired OpenStack configuration for the given settings and nodes."""
     return DesiredCloud(
         cluster=settings.cluster_name,
@@ -71,6 +75,7 @@ def build_desired_cloud(settings: Settings, nodes: Iterable[Node]) -> DesiredClo
         network=settings.openstack_network,
         external_network=settings.openstack_external_network,
         security_group=settings.openstack_security_group,
+        absent=tuple(absent),
         ports=list_ports(settings),
     )
 
@@ -118,7 +123,8 @@ def find_cluster_network(cloud: Cloud, desired: DesiredCloud) -> ClusterNetwork:
             if port is not None:
                 node_ports[node] = port
         subnet_id = _find_subnet_id(cloud, network, desired.vip)
-        if len(node_ports) == len(desired.nodes) and subnet_id is not None:
+        has_all_ports = all(node in node_ports or node in desired.absent for node, _ in desired.nodes)
+        if has_all_ports and subnet_id is not None:
             candidates.append(ClusterNetwork(network, subnet_id, node_ports))
     if len(candidates) == 1:
         return candidates[0]
@@ -152,7 +158,7 @@ def _describe_missing_network(cloud: Cloud, desired: DesiredCloud, names: Mappin
     nodes_without_port = []
     for node, address in desired.nodes:
         has_port = any(port.has_address(address) for port in cloud.ports)
-        if not has_port:
+        if not has_port and node not in desired.absent:
             nodes_without_port.append(f"{node} ({address})")
     if nodes_without_port:
         return (
@@ -282,16 +288,32 @@ def find_managed_pair(port: Port, address: str) -> Mapping[str, str] | None:
     return find_allowed_pair(port, f"{address}/32")
 
 
+def list_nodes_without_pair(cloud: Cloud, desired: DesiredCloud) -> dict[str, Port]:
+    """Return the nodes whose port security would drop the virtual IP's packets, with their ports.
+
+    Raise ValueError if only some ports have port security. Neutron allows no address pair on the others, and ML2/OVN
+    delivers the virtual IP's packets only to ports that have one.
+    """
+    ports = dict(sorted(find_cluster_network(cloud, desired).nodes.items()))
+    secured = [port for port in ports.values() if port.secured]
+    if secured and (unsecured := {node: port for node, port in ports.items() if not port.secured}):
+        groups = "".join(f" --security-group {group}" for group in secured[0].groups)
+        commands = [f"openstack port set --enable-port-security{groups} {port.id}" for port in unsecured.values()]
+        raise ValueError(
+            f"port security is off on the OpenStack port of {', '.join(unsecured)}, so the floating IP would not "
+            f"follow a failover there. Turn it on, with the other nodes' security groups: {'; '.join(commands)}"
+        )
+    return {node: port for node, port in ports.items() if port.secured and not find_allowed_pair(port, desired.vip)}
+
+
 def plan_address_pairs(cloud: Cloud, desired: DesiredCloud) -> list[NeutronRequest]:
     """Return the requests that add the virtual IP to the allowed address pairs of every node's port.
 
     Pairs that others added are kept. The how-to omits this step, but with port security Neutron drops the virtual IP's
-    traffic and ARP packets. A port without port security needs no pair, and Neutron does not allow one.
+    traffic and ARP packets.
     """
     requests = []
-    for node, port in sorted(find_cluster_network(cloud, desired).nodes.items()):
-        if not port.secured or find_allowed_pair(port, desired.vip):
-            continue
+    for node, port in list_nodes_without_pair(cloud, desired).items():
         outdated_pair = find_managed_pair(port, desired.vip) if desired.pair_tag in port.tags else None
         pairs = [pair for pair in port.pairs if pair != outdated_pair]
         changes = {"allowed_address_pairs": [*pairs, {"ip_address": desired.vip}]}

@@ -1,13 +1,22 @@
-"""The fact that queries the cluster's OpenStack project. It runs only on the control machine."""
+"""The facts that query the cluster's OpenStack project and its floating IP. They run only on the control machine."""
 
 import sys
 from collections.abc import Iterable
-from shlex import quote
+from shlex import join
 from typing import ClassVar
 
 from webha.cloud import state
 from webha.ground import probe
 from webha.ground.fact import Probe
+
+
+def build_query_command(
+    cloud: str, addresses: Iterable[str], tag: str, floating_ip: str | None, groups: bool
+) -> list[str]:
+    argv = [sys.executable, "-m", "webha.cloud.neutron", "observe", "--cloud", cloud]
+    argv += ["--addresses", ",".join(addresses), "--tag", tag]
+    argv += ["--floating-ip", floating_ip] if floating_ip else []
+    return [*argv, "--groups"] if groups else argv
 
 
 class OpenStackProject(Probe[state.Cloud]):
@@ -37,11 +46,23 @@ class OpenStackProject(Probe[state.Cloud]):
         floating_ip: str | None = None,
         groups: bool = False,
     ) -> str:
-        argv = [sys.executable, "-m", "webha.cloud.neutron", "observe", "--cloud", cloud]
-        argv += ["--addresses", addresses if isinstance(addresses, str) else ",".join(addresses), "--tag", tag]
-        argv += ["--floating-ip", floating_ip] if floating_ip else []
-        argv += ["--groups"] if groups else []
-        return probe.build_script({"project": " ".join(map(quote, argv))})
+        addresses = addresses.split(",") if isinstance(addresses, str) else addresses
+        return probe.build_script({"project": join(build_query_command(cloud, addresses, tag, floating_ip, groups))})
 
     def answer(self, answers: probe.Answers) -> state.Cloud:
         return state.parse_project(answers["project"].lines[-1])
+
+
+class ApacheAnswers(Probe[bool]):
+    """True if the control machine gets a response of Apache from a URL, and not one of a proxy on the way.
+
+    + url: URL of a front page
+    """
+
+    lasting: ClassVar = False
+
+    def command(self, url: str) -> str:
+        return probe.build_script({"page": join([sys.executable, "-m", "webha.cloud.visitor", url])})
+
+    def answer(self, answers: probe.Answers) -> bool:
+        return answers["page"].text.startswith("Apache")

@@ -15,7 +15,7 @@ import os
 import signal
 import sys
 import warnings
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
@@ -130,17 +130,18 @@ def _list_resources(connection: Connection, resource_type: str, **query: Any) ->
 
 
 def query_project(
-    connection: Connection, addresses: Iterable[str], tag: str, floating_ip: str | None, groups: bool
+    connection: Connection, addresses: Sequence[str], tag: str, floating_ip: str | None, groups: bool
 ) -> dict[str, Any]:
     """Return Neutron's raw resource lists, as input for :func:`webha.cloud.state.parse_project`.
 
-    Ports are limited to those that have one of ``addresses`` or ``tag``, and the one associated with ``floating_ip``.
-    Security groups are listed only if ``groups`` is true.
+    Ports are limited to those that have one of ``addresses``, ``tag`` or the tag of an address pair, and the one
+    associated with ``floating_ip``. Security groups are listed only if ``groups`` is true.
     """
+    tag_filter = {"tags-any": ",".join([tag, *(f"{tag}-pair-{address}" for address in addresses)])}
     address_filter = {"fixed_ips": [f"ip_address={address}" for address in addresses]}
     connection.network.get_endpoint()  # authenticate once, before the parallel requests
     with ThreadPoolExecutor() as pool:
-        tagged_ports = pool.submit(_list_resources, connection, "ports", tags=tag)
+        tagged_ports = pool.submit(_list_resources, connection, "ports", **tag_filter)
         address_ports = pool.submit(_list_resources, connection, "ports", **address_filter)
         networks = pool.submit(_list_resources, connection, "networks", fields=["id", "name", "router:external"])
         subnets = pool.submit(_list_resources, connection, "subnets", fields=["id", "network_id", "cidr"])

@@ -6,19 +6,21 @@ the hosts have in common, so operations of a single host would run before the cl
 
 import json
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
+from functools import partial
 
 from pyinfra.api.state import StateStage
 from pyinfra.context import host, state
 
 from webha.cloud import decisions, floating_ips, removal, security_groups
 from webha.cloud.decisions import DesiredCloud, NeutronRequest
-from webha.cloud.facts import OpenStackProject
+from webha.cloud.facts import ApacheAnswers, OpenStackProject
 from webha.cloud.state import Cloud
+from webha.cluster.facts import SitePage
 from webha.ground import shell
 from webha.ground.manifest import MANAGED_HEADER
 from webha.machine.operations import Commands, File, managed_files
-from webha.run.context import get_control_hosts, is_control_host
+from webha.run.context import can_change_membership, get_control_hosts, is_control_host
 from webha.run.current import get_run
 from webha.run.fact_cache import operation
 from webha.run.summary import add_final_note
@@ -26,6 +28,9 @@ from webha_node.system.hints import TaskHint
 from webha_node.system.vip import FLOATING_IP_PATH
 
 Planner = Callable[[Cloud, DesiredCloud], list[NeutronRequest]]
+# Keeps the address $1, if this node has it, also after Pacemaker has removed it. The kernel drops it in ten minutes.
+_KEEP_ADDRESS_SCRIPT = """[ -z "$(ip -oneline address show to "$1/32" scope global)" ] ||
+    ip address replace "$1/32" dev lo scope host valid_lft 600 preferred_lft 0"""
 
 
 class _ProjectCache(dict[tuple[StateStage, str, DesiredCloud, bool], Cloud | None]):
@@ -46,6 +51,25 @@ def _query_project_cached(cloud_name: str, desired: DesiredCloud, groups: bool =
             groups=groups,
         )
     return cache[key]
+
+
+def read_vip_port_mac(cloud_name: str, desired: DesiredCloud) -> str | None:
+    """Return the MAC address of the virtual IP's port, or None if there is no such port. Raises ValueError."""
+    project = _query_project_cached(cloud_name, desired)
+    port = decisions.find_vip_port(project, desired) if project else None
+    return port.mac if port else None
+
+
+def _read_floating_ip(cloud_name: str, desired: DesiredCloud) -> tuple[Cloud, str]:
+    """Return the project, and the floating IP that leads to the virtual IP. Refuse if there is none."""
+    project = _query_project_cached(cloud_name, desired)
+    try:
+        address = project and floating_ips.find_associated_address(project, desired)
+    except ValueError as error:
+        raise shell.RefusedError(str(error)) from error
+    if not project or not address:
+        raise shell.RefusedError(f"no floating IP is associated with {desired.vip} yet: run {TaskHint('cloud')}")
+    return project, address
 
 
 def _report_in_dry_run(message: str) -> None:
@@ -173,28 +197,71 @@ def trusted_floating_ip(cloud_name: str, wanted: DesiredCloud) -> Commands:
     + cloud_name: name of the cloud in clouds.yaml, or ``envvars``
     + wanted: the desired OpenStack configuration
     """
-    project = _query_project_cached(cloud_name, wanted)
-    try:
-        address = project and floating_ips.find_associated_address(project, wanted)
-    except ValueError as error:
-        raise shell.RefusedError(str(error)) from error
-    if not address:
-        raise shell.RefusedError(f"no floating IP is associated with {wanted.vip} yet: run {TaskHint('cloud')}")
+    _, address = _read_floating_ip(cloud_name, wanted)
     add_final_note(f"The floating IP is {address}: http://{address}/. Point the site's DNS names at it.")
     text = f"# {MANAGED_HEADER} (tasks/vip.py).\n{address}\n"
     yield from managed_files._inner(files=[File(str(FLOATING_IP_PATH), text)])
 
 
 @operation()
+def keep_previous_vip(cloud_name: str, wanted: DesiredCloud) -> Commands:
+    """Let this node go on serving the former virtual IP, so that visitors notice no change of ``vip``.
+
+    Run it on the nodes, before Pacemaker changes the address. The floating IP can follow only afterwards.
+
+    + cloud_name: name of the cloud in clouds.yaml, or ``envvars``
+    + wanted: the desired OpenStack configuration, with the new virtual IP
+    """
+    project = _query_project_cached(cloud_name, wanted)
+    if previous := project and floating_ips.find_previous_vip(project, wanted):
+        yield shell.build_script(_KEEP_ADDRESS_SCRIPT, previous)
+    else:
+        host.noop("the virtual IP stays the same")
+
+
+@operation()
+def floating_ip_reachable(cloud_name: str, wanted: DesiredCloud, schemes: Sequence[str], is_public: bool) -> Commands:
+    """Check that the floating IP leads to the site, by a request from the control machine.
+
+    If that gets no page, this node tries too. Its request also passes the cloud's router and the security group, so
+    its success means that the fault is in the control machine's network.
+
+    + cloud_name: name of the cloud in clouds.yaml, or ``envvars``
+    + wanted: the desired OpenStack configuration
+    + schemes: URL schemes to check, "http" and/or "https"
+    + is_public: whether the site admits every address; if it does not, silence proves nothing
+    """
+    if not state.is_executing:
+        return
+    project, address = _read_floating_ip(cloud_name, wanted)
+    for scheme in schemes:
+        url = f"{scheme}://{address}/"
+        if get_control_hosts()[0].get_fact(ApacheAnswers, url=url):
+            continue
+        if (page := host.get_fact(SitePage, url=url)) and page.status:
+            add_final_note(
+                f"This machine does not reach the site at {url}, but {host.name} does, through the cloud's router. "
+                "Check this machine's route or firewall."
+            )
+        elif not is_public:
+            add_final_note(f"{url} could not be checked, because web_sources admits only some visitors.")
+            break
+        else:
+            reason = floating_ips.explain_silence(project, wanted, 443 if scheme == "https" else 80)
+            raise shell.RefusedError(f"neither this machine nor {host.name} reaches the site at {url}. {reason}")
+    host.noop(f"the site answers at {address}")
+    yield from ()
+
+
+@operation()
 def remove_previous_vip(cloud_name: str, wanted: DesiredCloud) -> Commands:
-    """Remove the managed ports and address pairs that belong to a previous virtual IP.
+    """Remove the managed ports and address pairs that belong to a previous virtual IP or a former node.
 
     + cloud_name: name of the cloud in clouds.yaml, or ``envvars``
     + wanted: the desired OpenStack configuration, with the current virtual IP
     """
-    yield from _apply_plan(
-        removal.plan_previous_vip_removal, cloud_name, wanted, "nothing is left of a former virtual IP"
-    )
+    planner = partial(removal.plan_previous_vip_removal, knows_members=can_change_membership())
+    yield from _apply_plan(planner, cloud_name, wanted, "nothing is left of a former virtual IP")
 
 
 @operation()

@@ -14,12 +14,17 @@ from webha.cloud.floating_ips import build_disassociate_request
 from webha.cloud.state import Cloud, FloatingIp, Port
 
 
-def plan_previous_vip_removal(cloud: Cloud, desired: DesiredCloud) -> list[NeutronRequest]:
-    """Return the requests that remove the managed ports and address pairs of previous virtual IPs."""
+def plan_previous_vip_removal(cloud: Cloud, desired: DesiredCloud, knows_members: bool = False) -> list[NeutronRequest]:
+    """Return the requests that remove the managed ports and address pairs of previous virtual IPs.
+
+    With ``knows_members``, ``desired`` has all of the cluster's nodes, so the ports of other machines lose their pairs.
+    """
     if cloud.problem:
         raise ValueError(cloud.problem)
     ports = [port for port in find_removable_ports(cloud, desired) if not port.has_address(desired.vip)]
-    return [*_plan_address_pair_removal(cloud, desired, keep=desired.vip), *map(_build_port_delete_request, ports)]
+    addresses = [address for _, address in desired.nodes]
+    members = [port for port in cloud.ports if not knows_members or any(map(port.has_address, addresses))]
+    return [*_plan_address_pair_removal(cloud, desired, members), *map(_build_port_delete_request, ports)]
 
 
 def plan_full_removal(cloud: Cloud, desired: DesiredCloud) -> list[NeutronRequest]:
@@ -35,7 +40,7 @@ def plan_full_removal(cloud: Cloud, desired: DesiredCloud) -> list[NeutronReques
     requests: list[NeutronRequest] = []
     for floating_ip in cloud.floating:
         requests += _plan_floating_ip_removal(cloud, floating_ip, desired)
-    requests += _plan_address_pair_removal(cloud, desired, keep=None)
+    requests += _plan_address_pair_removal(cloud, desired, members=[])
     requests += map(_build_port_delete_request, ports)
     for port in cloud.ports:
         if managed_group_ids & set(port.groups) and port not in ports:
@@ -73,8 +78,8 @@ def _plan_floating_ip_removal(cloud: Cloud, floating_ip: FloatingIp, desired: De
     return untag_requests
 
 
-def _plan_address_pair_removal(cloud: Cloud, desired: DesiredCloud, keep: str | None) -> list[NeutronRequest]:
-    """Return the requests that remove the managed address pairs, except the one for ``keep``.
+def _plan_address_pair_removal(cloud: Cloud, desired: DesiredCloud, members: list[Port]) -> list[NeutronRequest]:
+    """Return the requests that remove the managed address pairs, except the virtual IP's on the ``members``.
 
     The tags on each port name the addresses that this project added.
     """
@@ -84,7 +89,8 @@ def _plan_address_pair_removal(cloud: Cloud, desired: DesiredCloud, keep: str | 
         tag_by_address = {
             tag_name.removeprefix(prefix): tag_name for tag_name in sorted(port.tags) if tag_name.startswith(prefix)
         }
-        tag_by_address.pop(keep or "", None)
+        if port in members:
+            tag_by_address.pop(desired.vip, None)
         managed_pairs = [find_managed_pair(port, address) for address in tag_by_address]
         pairs = [pair for pair in port.pairs if pair not in managed_pairs]
         untags = tuple(

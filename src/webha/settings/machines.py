@@ -185,7 +185,8 @@ class MachineSettings:
     minimum_disk_mb: Annotated[int, accept_number(0, 10**9), Setting("guards", Trait.LOCAL)] = 3000
 
     # True: check the ports, the MTU and the round-trip time between the nodes, before a node joins and every minute.
-    # Set this to False if your network drops the test packets although the cluster works. See docs/network.md.
+    # On OpenStack, a deploy also requests the site through the floating IP. Set this to False if your network drops
+    # the test packets although the cluster works. See docs/network.md.
     network_checks: Annotated[bool, Setting("watch programs network")] = True
 
     # The maximum difference between the clocks of two nodes, in seconds.

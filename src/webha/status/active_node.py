@@ -16,7 +16,7 @@ from webha_node.system.hints import TaskHint
 
 
 def check_active_node(statuses: NodeStatuses, expected: ExpectedStack) -> LayerStatus:
-    data, problems = expected.data, []
+    data, problems = expected.data, list(expected.cloud_problems)
     address = data.vip or f"the active node's marker {data.active_address}"
     active_nodes = [name for name, status in statuses.items() if status.vip.held]
     problems += [

@@ -166,6 +166,7 @@ class ExpectedStack:
     names: tuple[str, ...]
     data: Settings
     login_advice: Mapping[str, str] = field(default_factory=dict)  # by node, if its login failed for a known reason
+    cloud_problems: tuple[Problem, ...] = ()  # what the control machine has found in OpenStack
 
 
 @dataclass(frozen=True)

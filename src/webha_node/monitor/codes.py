@@ -107,6 +107,8 @@ KINDS = {
     ),
     "address-restless": Kind("vip", WARNING, "the address keeps moving", "la dirección cambia de nodo una y otra vez"),
     "public-link": Kind("vip", ERROR, "the public network is not reached", "no llega a la red pública"),
+    "cloud": Kind("vip", ERROR),
+    "cloud-unchecked": Kind("vip", INFO),
     "volume": Kind("gluster", ERROR, "the site's files do not answer", "los ficheros del sitio no responden"),
     "volume-full": Kind("gluster", ERROR, "no space for uploads", "no hay espacio para subir ficheros"),
     "heal-paused": Kind(

@@ -266,13 +266,18 @@ def test_virtual_ip_is_added_to_allowed_address_pairs_beside_existing_ranges_and
     assert len(plan_address_pairs(build_project(ports=node_ports(pairs=build_pairs(*existing))), DESIRED)) == 3
 
 
-def test_openstack_port_without_port_security_gets_no_allowed_address_pair():
+def test_port_security_that_is_off_on_only_some_nodes_is_refused():
     first, second, third = node_ports()
-    cloud = build_project(ports=(first, replace(second, secured=False), third))
-    assert list_verbs_and_paths(plan_address_pairs(cloud, DESIRED)) == [
-        ("PUT", "/ports/port-nodoha"),
-        ("PUT", "/ports/port-nodoha3"),
-    ]
+    with pytest.raises(ValueError, match=r"port of nodoha2.*--enable-port-security.* port-nodoha2"):
+        plan_address_pairs(build_project(ports=(first, replace(second, secured=False), third)), DESIRED)
+    assert plan_address_pairs(build_project(ports=node_ports(secured=False)), DESIRED) == []
+
+
+def test_node_that_is_down_needs_no_port():
+    cloud = build_project(ports=node_ports()[:2])
+    assert len(plan_address_pairs(cloud, replace(DESIRED, absent=("nodoha3",)))) == 2
+    with pytest.raises(ValueError, match="no port of the project holds the address of nodoha3"):
+        plan_address_pairs(cloud, DESIRED)
 
 
 def test_second_run_sends_no_openstack_request_after_allowed_address_pairs_were_added():

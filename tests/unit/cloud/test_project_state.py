@@ -131,7 +131,9 @@ def test_openstack_port_query_is_limited_to_the_clusters_addresses_and_tag(group
     assert len(query_project(project, groups=groups).groups) == groups
     ports = [params for path, params in project.queries if path == "/ports"]
     addresses = {"fixed_ips": [f"ip_address={address}" for address in (VIP, *(address for _, address in NODES))]}
-    assert sorted(ports, key=repr) == [addresses, {"tags": "webha-hacloud"}]
+    by_address, by_tag = sorted(ports, key=repr)
+    assert by_address == addresses
+    assert by_tag["tags-any"].startswith(f"webha-hacloud,webha-hacloud-pair-{VIP},")
 
 
 def test_openstack_query_also_fetches_the_port_that_uses_the_configured_floating_ip():

@@ -1,0 +1,64 @@
+"""The status check of OpenStack: every node may use the virtual IP, and the floating IP leads to it."""
+
+import subprocess
+from collections.abc import Iterable, Iterator
+from functools import partial
+
+from webha.cloud import decisions, floating_ips, security_groups
+from webha.cloud.decisions import DesiredCloud
+from webha.cloud.facts import build_query_command
+from webha.cloud.state import Cloud, parse_project
+from webha.ground.probe import ProbeError
+from webha.ground.problem import Problem, build_problem
+from webha.run import concurrency, context
+from webha_node.system.hints import TaskHint
+
+_TIMEOUT_SECONDS = 15
+
+
+class ProjectQuery:
+    """The run's query of OpenStack, which goes on while the nodes answer."""
+
+    def __init__(self) -> None:
+        data = context.get_settings()
+        self._desired = partial(decisions.build_desired_cloud, data, context.load_inventory_nodes())
+        cloud_name = data.openstack_cloud
+        query = partial(_query_project, str(cloud_name), self._desired())
+        self._answer = concurrency.start_job(query) if cloud_name else None
+
+    def find_problems(self, absent: Iterable[str]) -> tuple[Problem, ...]:
+        """Wait for the answer, and return what is wrong. The ``absent`` nodes need not have a port."""
+        return tuple(find_cloud_problems(self._answer.get(), self._desired(absent))) if self._answer is not None else ()
+
+
+def _query_project(cloud_name: str, desired: DesiredCloud) -> Cloud:
+    has_group = desired.security_group is not None
+    command = build_query_command(cloud_name, desired.addresses, desired.tag, desired.floating_ip, has_group)
+    try:
+        query = subprocess.run(command, capture_output=True, text=True, timeout=_TIMEOUT_SECONDS, check=False)  # noqa: S603 (our module)
+        return parse_project(query.stdout)
+    except subprocess.TimeoutExpired, ProbeError:
+        return Cloud(problem=f"cloud {cloud_name!r} gave no answer within {_TIMEOUT_SECONDS} s")
+
+
+def find_cloud_problems(cloud: Cloud, desired: DesiredCloud) -> Iterator[Problem]:
+    if cloud.problem:
+        yield build_problem("cloud-unchecked", f"OpenStack was not checked: {cloud.problem}", "", "")
+        return
+    try:
+        texts = [
+            f"the OpenStack port of {node} does not allow {desired.vip}, so a failover to it would lose the site"
+            for node in decisions.list_nodes_without_pair(cloud, desired)
+        ]
+        address = floating_ips.find_associated_address(cloud, desired)
+        if address is None or desired.floating_ip not in (None, address):
+            subject = f"the floating IP {desired.floating_ip} is not" if desired.floating_ip else "no floating IP is"
+            texts.append(f"{subject} associated with {desired.vip}, so visitors do not reach the site")
+        if security_groups.plan_security_group(cloud, desired) or security_groups.plan_group_attachments(
+            cloud, desired
+        ):
+            texts.append(f"the security group {desired.security_group} lacks a rule, or is not on every node's port")
+    except ValueError as error:
+        yield build_problem("cloud", str(error), "", "")
+    else:
+        yield from (build_problem("cloud", text, TaskHint("cloud")) for text in texts)
