@@ -5,13 +5,14 @@ open.
 """
 
 from webha.deployment import run as deployment
-from webha.firewall import decisions, operations, setup
+from webha.firewall import operations, setup
 from webha.firewall.state import SSH_UNIT, UNIT
-from webha.layers.lists import get_packages_by_layer, list_ports
+from webha.layers.lists import get_packages_by_layer
 from webha.machine import operations as machine
 from webha.programs import rights
 from webha.programs.values import build_program_files
 from webha.run import context, summary
+from webha.steps import firewall_rules
 
 if context.is_cluster_node():
     nodes = deployment.start_step("firewall")
@@ -20,16 +21,7 @@ if context.is_cluster_node():
     if data.firewall:
         machine.packages(name="Firewall: packages", names=get_packages_by_layer(data)["firewall"])
 
-        operations.firewall_rules(
-            name="Firewall: rules, closed by default",
-            openings=decisions.build_allow_rules(data, nodes, list_ports(data)),
-            vip=data.active_address,
-            ssh_sources=data.ssh_sources,
-            private_sources=[node.address for node in nodes] if data.vip_interface else (),
-            site_uids=[site.uid for site in data.sites],
-            nodes=[node.address for node in nodes],
-            health_port=data.health_port,
-        )
+        firewall_rules.load_rules("Firewall: rules, closed by default", nodes, firewall_rules.find_former_vip())
 
         machine.managed_files(name="Nodes: programs and their settings", files=build_program_files(nodes))
 

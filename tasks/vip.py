@@ -20,7 +20,7 @@ from webha.machine.releases import require_same_release
 from webha.proxy.rendering import report_idle_nodes
 from webha.run import context, summary
 from webha.run.folder import task
-from webha.steps import cloud_ports, failover_services
+from webha.steps import cloud_ports, failover_services, firewall_rules
 from webha.vip import manifest
 from webha.vip.summary_rows import build_site_rows
 
@@ -35,7 +35,7 @@ if context.is_cluster_node():
     data = context.get_settings()
     timers = context.get_failover_timers()
     schemes = ("http",) if data.https == "off" else ("http", "https")
-    desired_cloud = cloud_ports.read_desired_cloud()
+    desired_cloud, former_vip = cloud_ports.read_desired_cloud(), firewall_rules.find_former_vip()
 
     followers = address_resources.build_follower_resources(data, timers.vip_monitor_interval)
 
@@ -54,8 +54,8 @@ if context.is_cluster_node():
 
     failover_services.run_services(data, nodes)
 
-    if data.openstack_cloud:
-        cloud.keep_previous_vip(name="VIP: former address kept", cloud_name=data.openstack_cloud, wanted=desired_cloud)
+    if data.openstack_cloud and former_vip:
+        cloud.keep_former_vip(name="VIP: former address kept until the floating IP moves", address=former_vip)
 
     # §2.3.3 and §2.3.4: the IPaddr2 and Apache resources, with their colocation and order.
     cluster.cib_objects(
@@ -122,3 +122,6 @@ if context.is_cluster_node() and data.openstack_cloud:
             is_public=not data.web_sources,
             _if=context.is_first_node,
         )
+
+if context.is_cluster_node() and data.firewall and former_vip:
+    firewall_rules.load_rules("VIP: firewall closes the former address", nodes)

@@ -34,15 +34,6 @@ def find_associated_address(cloud: Cloud, desired: DesiredCloud) -> str | None:
     return next((floating.address for floating in cloud.floating if port and floating.port == port.id), None)
 
 
-def find_previous_vip(cloud: Cloud, desired: DesiredCloud) -> str | None:
-    """Return the former virtual IP to which the cluster's floating IP still leads, if there is one."""
-    for floating in cloud.floating:
-        is_own = is_managed(floating, desired) or desired.associated_tag in floating.tags
-        if is_own and floating.fixed not in ("", *desired.addresses):
-            return floating.fixed
-    return None
-
-
 def explain_silence(cloud: Cloud, desired: DesiredCloud, port: int) -> str:
     """Return the likely reason why the associated floating IP does not lead to a port of the site."""
     if not any(node_port.secured for node_port in decisions.find_cluster_network(cloud, desired).nodes.values()):

@@ -204,19 +204,14 @@ def trusted_floating_ip(cloud_name: str, wanted: DesiredCloud) -> Commands:
 
 
 @operation()
-def keep_previous_vip(cloud_name: str, wanted: DesiredCloud) -> Commands:
+def keep_former_vip(address: str) -> Commands:
     """Let this node go on serving the former virtual IP, so that visitors notice no change of ``vip``.
 
     Run it on the nodes, before Pacemaker changes the address. The floating IP can follow only afterwards.
 
-    + cloud_name: name of the cloud in clouds.yaml, or ``envvars``
-    + wanted: the desired OpenStack configuration, with the new virtual IP
+    + address: the former virtual IP
     """
-    project = _query_project_cached(cloud_name, wanted)
-    if previous := project and floating_ips.find_previous_vip(project, wanted):
-        yield shell.build_script(_KEEP_ADDRESS_SCRIPT, previous)
-    else:
-        host.noop("the virtual IP stays the same")
+    yield shell.build_script(_KEEP_ADDRESS_SCRIPT, address)
 
 
 @operation()

@@ -10,6 +10,7 @@ from webha.ground.conversions import JsonSerializable
 from webha.ground.manifest import MANAGED_HEADER
 from webha_node.system.attributes import MAINTENANCE_ATTRIBUTE
 from webha_node.system.crm_mon import CrmStatus, Placement, parse_output, parse_score
+from webha_node.system.vip import VIP_RESOURCE
 
 
 @dataclass(frozen=True)
@@ -47,6 +48,7 @@ class ClusterNodeState(JsonSerializable):
     # Nodes that are out of service for planned work, each with a note that says since when and why.
     notes: Mapping[str, str] = field(default_factory=dict)
     has_sbd: bool = False  # diskless SBD is configured
+    vip: str | None = None  # the address of the virtual IP's resource
 
     @property
     def has_managed_config(self) -> bool:
@@ -117,9 +119,13 @@ class CibSummary:
     tickets: tuple[Ticket, ...] = ()
     notes: Mapping[str, str] = field(default_factory=dict)
     has_sbd: bool = False
+    vip: str | None = None
 
 
 _RESOURCE_TAGS = ("primitive", "template", "group", "clone", "master", "bundle")  # from Pacemaker's resources-*.rng
+
+
+_VIP_PATH = f"configuration/resources//primitive[@id='{VIP_RESOURCE}']/instance_attributes/nvpair[@name='ip']"
 
 
 def parse_cib_summary(text: str) -> CibSummary:
@@ -144,6 +150,7 @@ def parse_cib_summary(text: str) -> CibSummary:
         },
         has_sbd=properties.get("have-watchdog") == "true"
         and bool(re.search("[1-9]", properties.get("stonith-watchdog-timeout", ""))),
+        vip=next((pair.get("value") for pair in root.iterfind(_VIP_PATH)), None),
     )
 
 

@@ -16,7 +16,9 @@ MULTICAST_PROTOCOLS = frozenset({"vrrp", "ospf", "pim"})  # these need IGMP, to 
 DHCP_RULES = (AllowRule("DHCP", "udp", 68, 68), AllowRule("DHCP", "udp", 546, 546))  # always allowed by the template
 
 
-def build_allow_rules(data: Settings, nodes: Sequence[Node], ports: Iterable[Port]) -> tuple[AllowRule, ...]:
+def build_allow_rules(
+    data: Settings, nodes: Sequence[Node], ports: Iterable[Port], former_vip: str | None = None
+) -> tuple[AllowRule, ...]:
     """Return the allow rules for everything except SSH.
 
     They cover the stack's ``ports`` and the ``firewall_open`` entries (see
@@ -25,9 +27,9 @@ def build_allow_rules(data: Settings, nodes: Sequence[Node], ports: Iterable[Por
     node_addresses = [node.address for node in nodes]
     # A node may use a virtual IP in the nodes' subnet as its source address if its route is more specific.
     if data.active_interface is None:
-        node_addresses.append(data.active_address)
+        node_addresses += filter(None, (data.active_address, former_vip))
     node_networks = parse_networks(node_addresses)
-    virtual_ips = [address for address in (data.active_address, data.vip6) if address]
+    virtual_ips = [address for address in (data.active_address, data.vip6, former_vip) if address]
     networks_by_setting = {
         "web_sources": parse_networks([*map(str, node_networks), *data.web_sources]),
         "database_sources": parse_networks(data.database_sources),
