@@ -290,15 +290,18 @@ def test_undeleted_posts_fit_into_a_site_that_has_changed_meanwhile(cluster: Clu
         $post = wp_insert_post(['post_title' => 'Soon', 'post_status' => 'future', 'post_author' => $author,
             'post_date' => date('Y-m-d H:i:s', time() + 300000), 'post_category' => [$local],
             'post_content' => '<img src="' . $file['url'] . '">']);
-        wp_trash_post($trashed = wp_insert_post(['post_title' => 'Old', 'post_status' => 'publish']));
+        stick_post($post);
+        $page = ['post_title' => 'Old', 'post_status' => 'publish', 'post_type' => 'page'];
+        wp_trash_post($trashed = wp_insert_post($page + ['post_parent' => wp_insert_post($page)]));
         echo "$post $trashed $image $author $top $local";""",
     )
     post, trashed, image, author, top, local = created.split()
     cluster.start_again()
     newer = run_wordpress(
         "main",
-        f"""wp_delete_post({post}, true); wp_delete_post({trashed}, true); wp_delete_attachment({image}, true);
-        wp_delete_user({author}); wp_delete_category({local}); wp_delete_category({top});
+        f"""foreach ([{post}, {trashed}, get_post({trashed})->post_parent] as $id) wp_delete_post($id, true);
+        wp_delete_attachment({image}, true); wp_delete_user({author}); wp_delete_category({local});
+        wp_update_term({top}, 'category', ['name' => 'Press', 'slug' => 'press']);
         {upload.format(PIXEL, "new")} echo $image;""",
     )
     assert "its author is gone" in cluster.run("undelete", "test", "main", "--post", f"{post},{trashed}")
@@ -307,12 +310,13 @@ def test_undeleted_posts_fit_into_a_site_that_has_changed_meanwhile(cluster: Clu
         f"""$category = get_the_category({post})[0];
         $read = fn ($id) => substr(file_get_contents(get_attached_file($id)), -3);
         echo json_encode([$read({image}), $read({newer}), get_post_status({trashed}),
+            get_post({trashed})->post_parent, is_sticky({post}),
             str_contains(get_post({post})->post_content, wp_make_link_relative(wp_get_attachment_url({image}))),
             (bool) wp_next_scheduled('publish_future_post', [{post}]),
             user_can(get_post({post})->post_author, 'edit_users'),
             get_category_parents($category), get_term_meta($category->term_id, 'colour')]);""",
     )
-    assert json.loads(state) == ["old", "new", "draft", True, True, True, "News/Local/", ["red"]]
+    assert json.loads(state) == ["old", "new", "draft", 0, True, True, True, True, "Press/Local/", ["red"]]
 
 
 def test_wordpress_itself_is_updated_in_wp_admin_and_promoted(

@@ -99,6 +99,7 @@ def collect_edits(
         components.group_files(files, WORDPRESS, docroot) for files in (live_code.checksums, hash_files(tree))
     )
     chosen = select_components(result["edits"], staged, live, choice)
+    _require_active_theme(result["active"][1], [name for name in chosen if not staged.get(name)], site.name)
     if not chosen:
         add_final_note(
             f"There is nothing to promote: the changes were promoted before, or you left them out. "
@@ -121,6 +122,15 @@ def collect_edits(
     patch.packages += [_build_edit(change, tree, docroot, (live, staged)) for change in changes]
     for note in _describe_rest(result, staging.name, site.name, chosen, result_groups):
         add_final_note(note)
+
+
+def _require_active_theme(active: object, removed: Iterable[str], live: str) -> None:
+    for path in (component.partition("wp-content/")[2] for component in removed):
+        if path.startswith("themes/") and isinstance(active, list) and path in active:
+            raise ReleaseError(
+                f"this would remove the theme {basename(path)}, which {live} uses. Add "
+                f"{OptionHint('skip', basename(path))}, and promote again after you have activated another theme there"
+            )
 
 
 def _read_heads(tree: Path, paths: Sequence[str]) -> Iterable[bytes]:

@@ -59,6 +59,7 @@ def build_command(
         if may_edit and (editor := account.config_dir / EDITOR_SCRIPT).exists():
             code_dir = layout.get_working_copy(site.root) / served_dir.relative_to(release_dir)
             options = [f"--path={code_dir}", f"--require={editor}"]
+            environment["WP_CLI_CACHE_DIR"] = os.devnull  # the account has no home
         argv = account.build_owner_php_command(script, *options, *arguments)
     elif program == "sql":
         login = ("--socket", str(SOCKET_PATH), "--user", site.user, "--database", site.database)
