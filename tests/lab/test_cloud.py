@@ -1,6 +1,6 @@
 """The OpenStack step against a real Keystone and Neutron.
 
-Neutron provides only the API: the lab's own network carries the nodes' packets.
+The nodes are not plugged into the cloud here. test_cloud_deploy.py does that.
 """
 
 import pytest

@@ -78,9 +78,9 @@ class Deployment:
 
     def test_only_ssh_and_the_web_ports_answer_from_outside(self, project: Project) -> None:
         listening = nodes.on(MACHINES[project.find_active_node()], "ss -Hltn | awk '{print $4}' | sed 's/.*://'")
-        for address in (VIP, "10.0.0.12"):
+        for address, expected in ((VIP, {"22", "80", "443"}), ("10.0.0.12", {"22"})):
             answers = nodes.lab("run", "python", "-c", SCAN_PORTS, find_floating_ip(address), *listening.split())
-            assert set(answers.split()) == {"22", "80", "443"}
+            assert set(answers.split()) == expected
 
 
 class TestAsInTheManual(Deployment):

@@ -56,6 +56,13 @@ def test_an_exceeded_quota_is_reported_with_openstacks_message() -> None:
         query_neutron(f"n.delete_quota({project!r})", "lab-admin")
 
 
+def test_member_who_asks_for_a_specific_floating_ip_is_told_to_take_any() -> None:
+    output = expect_refusal("tasks/cloud.py", "--data", "openstack_cloud=lab-other", "--data", "floating_ip=172.22.9.9")
+    assert "set floating_ip = None" in output
+    assert list_floating_ips("lab-other") == {}
+    converge("tasks/reset.py", "--data", "confirm=hacloud", "--data", "layer=cloud", *OTHER_CLOUD_OPTIONS)
+
+
 @pytest.mark.long
 def test_a_router_without_a_gateway_is_reported_with_openstacks_message() -> None:
     before = query_neutron("[(r.id, r.external_gateway_info['network_id']) for r in n.routers()]", "lab-other")

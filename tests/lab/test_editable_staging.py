@@ -31,7 +31,8 @@ from webha_node.site import layout
 from webha_node.site.webroot import get_document_root
 from webha_node.system.sites import get_site_root
 
-pytestmark = [needs_chromium, *([] if FOLDER else [pytest.mark.needs("cluster"), pytest.mark.spoils])]
+pytestmark = [needs_chromium, pytest.mark.long, pytest.mark.very_long]
+pytestmark += [] if FOLDER else [pytest.mark.needs("cluster"), pytest.mark.spoils]
 STAGING = {"staging_of": "main", "server_name": HOSTS["test"], "staging_editable": True}
 ROOTS = {name: get_site_root(nodes.DOCROOT, name) for name in ("main", "test")}
 PLUGINS = "wp-content/plugins"

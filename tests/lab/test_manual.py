@@ -56,17 +56,6 @@ def test_commands_in_the_installation_guide_succeed(reader: manual.Reader) -> No
 
 
 @pytest.mark.needs("cluster")
-@pytest.mark.usefixtures("cloud")
-def test_openstack_commands_in_the_installation_guide_succeed(reader: manual.Reader) -> None:
-    data = reader.folder / "group_data/all.py"
-    before = data.read_text()
-    try:
-        reader.types("docs/openstack.md", "2. Deploy", reader.folder)
-    finally:
-        data.write_text(before)
-
-
-@pytest.mark.needs("cluster")
 def test_troubleshooting_guide_commands_for_a_site_outage_succeed(reader: manual.Reader) -> None:
     reader.types("docs/site-down.md", "The site is down", reader.clone, reader.folder)
 
