@@ -125,12 +125,13 @@ TASK_OPTIONS = {
     "tasks/restore.py": BACKUPS | {"part": "database"},
     "tasks/rotate.py": {"part": "ca"},
     "tasks/copy_site.py": {"further_sites": FURTHER_SITES, "origin": "main", "to": "test"},
-    "tasks/promote.py": {"further_sites": FURTHER_SITES, "origin": "test", "to": "main"},
+    "tasks/promote.py": {"further_sites": FURTHER_SITES, "origin": "main", "to": "test"},
     "tasks/erase_site.py": {"site": "gone", "confirm": "hacloud"},
 }
 
 
-@pytest.mark.parametrize("task", [task for task in TASKS if task != "clean"])  # see site/test_cleaning.py
+# These two ask a site while they are planned. See site/test_cleaning.py and tests/lab/test_editable_staging.py.
+@pytest.mark.parametrize("task", [task for task in TASKS if task not in ("clean", "undelete")])
 def test_every_task_can_be_planned_without_the_rest_of_the_deploy(task):
     data = {"openstack_cloud": "lab", "database": DUMP, "node": NAMES[0]}
     assert prepare(
@@ -141,13 +142,16 @@ def test_every_task_can_be_planned_without_the_rest_of_the_deploy(task):
     ).operations
 
 
-def test_openstack_operations_run_last_and_are_the_only_ones_on_the_control_machine():
+def test_openstack_operations_surround_the_nodes_steps_and_are_the_only_ones_on_the_control_machine():
     """pyinfra orders operations by the hosts that they share, so operations of a single host would run first."""
     plan = prepare("deploy.py", openstack_cloud="lab", openstack_security_group="webha")
     cloud = [name for name in plan.operations if name.startswith("Cloud: ")]
     assert [name for name, hosts in plan.hosts.items() if "@local" in hosts] == cloud
     assert {frozenset(plan.hosts[name]) for name in cloud} == {frozenset({*NAMES, "@local"})}
-    assert plan.operations[-len(cloud) :] == cloud
+    *ports, floating_ip, removal = map(plan.operations.index, cloud)
+    assert max(ports) < plan.operations.index("Network: TCP adapts to a smaller MTU")
+    assert plan.operations.index("VIP: site is reachable") < floating_ip < removal
+    assert plan.operations[-1] == "VIP: site is reachable from outside"
 
 
 def test_openstack_task_fails_if_the_inventory_has_no_control_machine():
@@ -187,7 +191,7 @@ def test_reset_removes_the_cluster_components_from_the_top_of_the_stack_down():
             name.split()[1].rstrip(":") for name in names[:packages_index] + names[packages_index + 2 :]
         )
     ]
-    assert layers == list(reset.LAYERS)
+    assert layers == [*reset.LAYERS[1:], "cloud"]  # the nodes need their security group to the end
     assert names[packages_index + 1] == "Reset galera: databases", "whose MariaDB stays, keeps his data"
 
 

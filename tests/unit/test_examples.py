@@ -50,7 +50,8 @@ def test_full_stack_example_is_the_standard_deploy_plus_one_custom_operation() -
 
 def test_full_stack_example_ends_with_the_openstack_step_if_a_cloud_is_configured() -> None:
     plan = prepare("deploy.py", root=EXAMPLES / "whole-stack", openstack_cloud="lab")
-    assert plan.operations[-1].startswith("Cloud: ")
+    assert plan.operations[-2].startswith("Cloud: ")
+    assert plan.operations[-1] == "VIP: site is reachable from outside"
 
 
 def test_each_component_package_has_a_deploy_function_and_importing_it_does_not_load_pyinfra() -> None:

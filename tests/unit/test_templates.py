@@ -16,6 +16,7 @@ from .prepared import FURTHER_SITES, SECRETS, get_cached_plan, prepare
 from .stubs import NAMES, ROOT
 
 TEMPLATES = sorted(str(path.relative_to(ROOT / "templates")) for path in (ROOT / "templates").rglob("*.j2"))
+EDITABLE_SITES = {"test": {"staging_of": "main", "server_name": "test.example.org", "staging_editable": True}}
 
 # These have the node's address in them.
 PER_NODE_TEMPLATES = (
@@ -43,6 +44,7 @@ def rendered():
             ("apache/site", "apache/staging", "apache/block-", "apache/discard-"),
             {"further_sites": FURTHER_SITES},
         ),
+        ("apache", ("apache/editor", "wordpress/editor"), {"app": "wordpress", "further_sites": EDITABLE_SITES}),
         ("apache", "object_cache/", {"object_cache": True}),
         ("apache", "proxy/", {"render_on_all_nodes": True, "client_limits": True}),
         ("drupal", "proxy/", {"render_on_all_nodes": True}),
