@@ -10,6 +10,7 @@ FILES_WITHOUT_STATE = {
     "test_lab_saves.py",
     "test_lab_variants.py",
     "test_cloud.py",
+    "test_cloud_deploy.py",
     "test_cloud_errors.py",
     "test_package_upgrade.py",
     "test_released_points.py",
