@@ -44,7 +44,7 @@ def test_restore_of_a_renamed_site_names_the_sites_that_have_points():
     with pytest.raises(BackupRefusedError, match="no restore point of the site store, only of main, shop"):
         choose(points, site="store")
     with pytest.raises(
-        BackupRefusedError, match=r"belongs to the site shop, and cannot be restored into main.*Do not restore shop"
+        BackupRefusedError, match=r"belongs to the site shop, and cannot be restored into main.*make main a copy"
     ):
         choose(points, points[1].id)
 
