@@ -58,7 +58,7 @@ class Deployment:
         assert project.deploy()
         address, log = find_floating_ip(VIP), (project.folder / "log").read_text()
         assert f"The floating IP is {address}" in log
-        assert "does not reach" not in log
+        assert "could NOT be checked" not in log
         assert "<title>" in fetch_page(address)
         for patterns in nodes.everywhere(READ_TRUSTED_HOSTS).values():  # the stand-in for Drupal accepts any host
             assert f"^{re.escape(address)}$" in patterns.split()
@@ -100,12 +100,14 @@ class TestAsInTheManual(Deployment):
         self, project: Project
     ) -> None:
         route = f"unreachable {find_floating_ip(VIP)}"
-        output = project.run(f"ip route add {route}; trap 'ip route del {route}' EXIT; webha deploy -y --step vip")
-        assert "This machine does not reach the site" in output
+        without_route = f"ip route add {route}; trap 'ip route del {route}' EXIT;"
+        step = "pyinfra inventory.py tasks/vip.py -y"
+        assert "this machine does not reach the floating IPs" in project.run(f"{without_route} {step}")
         group = query_neutron("n.find_security_group('web').id")
         rules = f"n.security_group_rules(security_group_id={group!r})"
         query_neutron(f"[n.delete_security_group_rule(rule) for rule in {rules} if rule.port_range_min == 443]")
-        assert "does not admit TCP port 443" in project.run("pyinfra inventory.py tasks/vip.py -y", code=1)
+        for prefix in ("", without_route):
+            assert "does not admit TCP port 443" in project.run(f"{prefix} {step}", code=1)
         run_shell("openstack security group rule create web --protocol tcp --dst-port 443")
 
 

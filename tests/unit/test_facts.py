@@ -11,7 +11,7 @@ from pyinfra_cli.util import json_encode
 
 from webha.apache.facts import WebConfiguration
 from webha.backup.facts import RepositoryListing
-from webha.cloud.facts import ApacheAnswers
+from webha.cloud.facts import OutsideVisit
 from webha.fencing.sbd import Sbd
 from webha.ground.fact import Probe
 from webha.machine.resources import NodeResources
@@ -39,7 +39,7 @@ def list_fact_classes():
 # These have no capture of their own: ClusterMembership combines other facts' output, and the rest print nothing or the
 # output of this project's programs.
 FACTS_WITHOUT_CAPTURE = {WebConfiguration, NodeResources} | {
-    ApacheAnswers,
+    OutsideVisit,
     HealthPage,
     ClusterMembership,
     OutdatedCaches,  # prints only the site names that it was given

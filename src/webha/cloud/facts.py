@@ -6,6 +6,7 @@ from shlex import join
 from typing import ClassVar
 
 from webha.cloud import state
+from webha.cloud.visitor import Outcome
 from webha.ground import probe
 from webha.ground.fact import Probe
 
@@ -53,16 +54,17 @@ class OpenStackProject(Probe[state.Cloud]):
         return state.parse_project(answers["project"].lines[-1])
 
 
-class ApacheAnswers(Probe[bool]):
-    """True if the control machine gets a response of Apache from a URL, and not one of a proxy on the way.
+class OutsideVisit(Probe[Outcome]):
+    """The outcome of the control machine's request for a page at a floating IP.
 
     + url: URL of a front page
+    + neighbours: the floating IPs of the nodes
     """
 
     lasting: ClassVar = False
 
-    def command(self, url: str) -> str:
-        return probe.build_script({"page": join([sys.executable, "-m", "webha.cloud.visitor", url])})
+    def command(self, url: str, neighbours: Iterable[str] = ()) -> str:
+        return probe.build_script({"visit": join([sys.executable, "-m", "webha.cloud.visitor", url, *neighbours])})
 
-    def answer(self, answers: probe.Answers) -> bool:
-        return answers["page"].text.startswith("Apache")
+    def answer(self, answers: probe.Answers) -> Outcome:
+        return Outcome(answers["visit"].text.strip())

@@ -14,9 +14,9 @@ from pyinfra.context import host, state
 
 from webha.cloud import decisions, floating_ips, removal, security_groups
 from webha.cloud.decisions import DesiredCloud, NeutronRequest
-from webha.cloud.facts import ApacheAnswers, OpenStackProject
+from webha.cloud.facts import OpenStackProject, OutsideVisit
 from webha.cloud.state import Cloud
-from webha.cluster.facts import SitePage
+from webha.cloud.visitor import Outcome
 from webha.ground import shell
 from webha.ground.manifest import MANAGED_HEADER
 from webha.machine.operations import Commands, File, managed_files
@@ -218,8 +218,7 @@ def keep_former_vip(address: str) -> Commands:
 def floating_ip_reachable(cloud_name: str, wanted: DesiredCloud, schemes: Sequence[str], is_public: bool) -> Commands:
     """Check that the floating IP leads to the site, by a request from the control machine.
 
-    If that gets no page, this node tries too. Its request also passes the cloud's router and the security group, so
-    its success means that the fault is in the control machine's network.
+    If that machine does not reach the floating IPs at all, the operation checks the security groups' rules instead.
 
     + cloud_name: name of the cloud in clouds.yaml, or ``envvars``
     + wanted: the desired OpenStack configuration
@@ -229,22 +228,26 @@ def floating_ip_reachable(cloud_name: str, wanted: DesiredCloud, schemes: Sequen
     if not state.is_executing:
         return
     project, address = _read_floating_ip(cloud_name, wanted)
+    neighbours = [floating.address for floating in project.floating if floating.fixed in dict(wanted.nodes).values()]
     for scheme in schemes:
-        url = f"{scheme}://{address}/"
-        if get_control_hosts()[0].get_fact(ApacheAnswers, url=url):
+        url, port = f"{scheme}://{address}/", 443 if scheme == "https" else 80
+        outcome = get_control_hosts()[0].get_fact(OutsideVisit, url=url, neighbours=neighbours)
+        if outcome is Outcome.SERVED:
             continue
-        if (page := host.get_fact(SitePage, url=url)) and page.status:
-            add_final_note(
-                f"This machine does not reach the site at {url}, but {host.name} does, through the cloud's router. "
-                "Check this machine's route or firewall."
-            )
-        elif not is_public:
+        if not is_public:
             add_final_note(f"{url} could not be checked, because web_sources admits only some visitors.")
             break
-        else:
-            reason = floating_ips.explain_silence(project, wanted, 443 if scheme == "https" else 80)
-            raise shell.RefusedError(f"neither this machine nor {host.name} reaches the site at {url}. {reason}")
-    host.noop(f"the site answers at {address}")
+        rules = _query_project_cached(cloud_name, wanted, groups=True)
+        if outcome is Outcome.SILENT or (
+            rules and not rules.problem and security_groups.blocks_port(rules, wanted, port)
+        ):
+            raise shell.RefusedError(
+                f"the site does not answer at {url}. {floating_ips.explain_silence(project, wanted, port)}"
+            )
+        add_final_note(
+            f"{url} could NOT be checked, because this machine does not reach the floating IPs. Open it elsewhere."
+        )
+    host.noop(f"{address} leads to {wanted.vip}")
     yield from ()
 
 

@@ -114,3 +114,17 @@ def plan_group_attachments(cloud: Cloud, desired: DesiredCloud) -> list[NeutronR
         for node, port in sorted(location.nodes.items())
         if port.secured and group.id not in port.groups
     ]
+
+
+def blocks_port(cloud: Cloud, desired: DesiredCloud, number: int) -> bool:
+    """Return True if a node has no security group that admits everyone to a TCP port."""
+    admitting = {
+        group.id
+        for group in cloud.groups
+        for rule in group.rules
+        if rule.group is None
+        and rule.protocol in ("tcp", "6", None)
+        and (rule.first or 0) <= number <= (rule.last or number)
+    }
+    ports = find_cluster_network(cloud, desired).nodes.values()
+    return any(port.secured and admitting.isdisjoint(port.groups) for port in ports)
