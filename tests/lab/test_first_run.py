@@ -70,8 +70,8 @@ def assert_full_disk_leaves_no_partial_release(release: Path) -> None:
     )
     try:
         output = expect_refusal("tasks/drupal.py", "--data", f"drupal_archive={release}")
-        # A timer may create the web root's link and its brick root there at any moment.
-        timer_files = "[.]lock|[.]brick-roots|[.]?www(-brick)?"
+        # A timer may create the web root's link, its brick root and its compressed roots there at any moment.
+        timer_files = "[.]lock|[.]brick-roots|[.]compressed-(checked|ready)|[.]?www(-brick|-br|-gzip)?"
         leftovers = on("nodoha", f"ls -A {LOCAL_RELEASES_DIR} | grep -vxE '{timer_files}' || true")
     finally:
         on("nodoha", f"umount {LOCAL_RELEASES_DIR}")

@@ -187,7 +187,7 @@ class MachineSettings:
     # True: check the ports, the MTU and the round-trip time between the nodes, before a node joins and every minute.
     # On OpenStack, a deploy also requests the site through the floating IP. Set this to False if your network drops
     # the test packets although the cluster works. See docs/network.md.
-    network_checks: Annotated[bool, Setting("watch programs network")] = True
+    network_checks: Annotated[bool, Setting("watch programs network vip")] = True
 
     # The maximum difference between the clocks of two nodes, in seconds.
     maximum_clock_skew: Annotated[

@@ -251,7 +251,7 @@ class ServiceSettings:
 
     # The port on which each node checks its own web server. Apache serves server-status and a health page there, on
     # 127.0.0.1 only.
-    health_port: Annotated[types.Port, Setting("apache metrics vip programs")] = 8081
+    health_port: Annotated[types.Port, Setting("apache firewall metrics vip programs")] = 8081
 
     # Settings for php.ini. Your entries add to or override the defaults. To remove a default entry, set it to None.
     php_settings: Annotated[types.PhpSettings, Setting("apache", Trait.INHERITED | Trait.FREE_FORM)] = {

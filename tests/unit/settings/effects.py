@@ -73,6 +73,7 @@ _CANDIDATES = (
     *("rsync", "off", "aes128", "sha512", "wordpress"),
 )
 _NEW_VALUES: dict[str, Any] = {
+    "backup_s3_lookup": "dns",
     **dict.fromkeys(("vip", "backup_target", "openstack_cloud")),
     "failover": "fast",
     "failovers": {"balanced": Settings.failovers["fast"]},
@@ -167,6 +168,8 @@ def describe_steps(settings: dict[str, Any], secrets: Path) -> dict[str, str]:
 
 
 def get_step(operation_name: str) -> str:
+    if "| Cloud: " in operation_name:  # the step vip applies all of these, unless the step network has run before it
+        return "vip"
     return "fencing" if "| Fencing: " in operation_name else Path(operation_name.split(maxsplit=1)[0]).stem
 
 

@@ -97,7 +97,7 @@ def test_bedrock_update_replaces_the_code_and_keeps_the_env_file_and_uploads(roo
 def test_bedrock_site_export_includes_its_env_file_but_not_the_generated_wp_config(root, pack, tmp_path):
     first_release.activate_first_release(root, add_release(root, pack(PROJECT, BEDROCK), "first-local").name)
     (root / BEDROCK.settings).write_text("password")
-    exporter._pack_code(root, tmp_path / "code.tar.gz")
+    exporter._pack_code(root, tmp_path / "code.tar.gz", {})
     with tarfile.open(tmp_path / "code.tar.gz") as archive:
         files = {member.name.removeprefix("site/") for member in archive if member.isfile()}
     assert files == PROJECT.keys() - {"web/wp-config.php", "web/app/uploads/2026/a.jpg"}
