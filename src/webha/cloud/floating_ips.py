@@ -11,6 +11,10 @@ def plan_floating_ip(cloud: Cloud, desired: DesiredCloud) -> list[NeutronRequest
     The list is empty if it is already associated. Unless ``takeover`` is set, raise ValueError if the floating IP is
     associated with something else, or if an unmanaged port of the virtual IP already has an unmanaged floating IP.
     """
+    if desired.floating_ip in desired.addresses:
+        raise ValueError(
+            f"floating_ip {desired.floating_ip} is an address in the nodes' network: set floating_ip = None"
+        )
     port = find_vip_port(cloud, desired)
     if port is None:
         raise ValueError(

@@ -81,7 +81,8 @@ def describe_cloud_error(error: Exception, cloud: str) -> str:
                 "read): add it, or set openstack_cloud"
             )
         case auth.Unauthorized():
-            explanation = "refuses the user or the password: correct them in clouds.yaml"
+            place = "OS_USERNAME and OS_PASSWORD" if cloud == clouds_yaml.ENVIRONMENT_CLOUD else "them in clouds.yaml"
+            explanation = f"refuses the user or the password: correct {place}"
         case auth.MissingRequiredOptions() | sdk.ConfigException():
             explanation = f"has an incomplete entry in clouds.yaml: {message}"
         case auth.ConnectTimeout() | auth.RequestTimeout():

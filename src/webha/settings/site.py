@@ -20,7 +20,7 @@ class StagingSettings:
         Setting("apache drupal backups watch", Trait.PER_SITE | Trait.HARMFUL_WHEN_SET, Risk.OUTAGE),
     ] = None
     staging_allow: Annotated[Sequence[types.Destination], Setting("apache", Trait.PER_SITE)] = ()
-    staging_editable: Annotated[bool, Setting("apache", Trait.PER_SITE)] = False
+    staging_editable: Annotated[bool, Setting("apache drupal", Trait.PER_SITE)] = False
 
 
 class SiteSettings:

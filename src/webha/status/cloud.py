@@ -22,18 +22,22 @@ class ProjectQuery:
     def __init__(self) -> None:
         data = context.get_settings()
         self._desired = partial(decisions.build_desired_cloud, data, context.load_inventory_nodes())
+        self._public_ports = () if data.web_sources else (80,) if data.https == "off" else (80, 443)
         cloud_name = data.openstack_cloud
         query = partial(_query_project, str(cloud_name), self._desired())
         self._answer = concurrency.start_job(query) if cloud_name else None
 
     def find_problems(self, absent: Iterable[str]) -> tuple[Problem, ...]:
         """Wait for the answer, and return what is wrong. The ``absent`` nodes need not have a port."""
-        return tuple(find_cloud_problems(self._answer.get(), self._desired(absent))) if self._answer is not None else ()
+        return (
+            tuple(find_cloud_problems(self._answer.get(), self._desired(absent), self._public_ports))
+            if self._answer is not None
+            else ()
+        )
 
 
 def _query_project(cloud_name: str, desired: DesiredCloud) -> Cloud:
-    has_group = desired.security_group is not None
-    command = build_query_command(cloud_name, desired.addresses, desired.tag, desired.floating_ip, has_group)
+    command = build_query_command(cloud_name, desired.addresses, desired.tag, desired.floating_ip, groups=True)
     try:
         query = subprocess.run(command, capture_output=True, text=True, timeout=_TIMEOUT_SECONDS, check=False)  # noqa: S603 (our module)
         return parse_project(query.stdout)
@@ -41,7 +45,7 @@ def _query_project(cloud_name: str, desired: DesiredCloud) -> Cloud:
         return Cloud(problem=f"cloud {cloud_name!r} gave no answer within {_TIMEOUT_SECONDS} s")
 
 
-def find_cloud_problems(cloud: Cloud, desired: DesiredCloud) -> Iterator[Problem]:
+def find_cloud_problems(cloud: Cloud, desired: DesiredCloud, public_ports: Iterable[int]) -> Iterator[Problem]:
     if cloud.problem:
         yield build_problem("cloud-unchecked", f"OpenStack was not checked: {cloud.problem}", "", "")
         return
@@ -51,14 +55,20 @@ def find_cloud_problems(cloud: Cloud, desired: DesiredCloud) -> Iterator[Problem
             for node in decisions.list_nodes_without_pair(cloud, desired)
         ]
         address = floating_ips.find_associated_address(cloud, desired)
-        if address is None or desired.floating_ip not in (None, address):
-            subject = f"the floating IP {desired.floating_ip} is not" if desired.floating_ip else "no floating IP is"
-            texts.append(f"{subject} associated with {desired.vip}, so visitors do not reach the site")
+        if address is None:
+            texts.append(f"no floating IP is associated with {desired.vip}, so visitors do not reach the site")
+        elif desired.floating_ip not in (None, address):
+            texts.append(f"{desired.vip} has the floating IP {address}, and not {desired.floating_ip}")
         if security_groups.plan_security_group(cloud, desired) or security_groups.plan_group_attachments(
             cloud, desired
         ):
             texts.append(f"the security group {desired.security_group} lacks a rule, or is not on every node's port")
+        closed = [number for number in public_ports if security_groups.blocks_port(cloud, desired, number)]
     except ValueError as error:
         yield build_problem("cloud", str(error), "", "")
     else:
         yield from (build_problem("cloud", text, TaskHint("cloud")) for text in texts)
+        for number in closed if desired.security_group is None else ():
+            command = f"openstack security group rule create GROUP --protocol tcp --dst-port {number}"
+            text = f"the nodes' security groups do not admit everyone to TCP port {number}"
+            yield build_problem("cloud", text, command, f"run {command}, or list your visitors in web_sources")

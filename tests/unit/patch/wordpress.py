@@ -72,7 +72,7 @@ def wordpress(request, tmp_path_factory) -> Path:
     root = tmp_path_factory.mktemp("wordpress") / "code"
     unused = shutil.ignore_patterns("wp-content", "wp-config.php", ".htaccess", "*.js", "*.crt", "ID3")
     shutil.copytree(CODE, root, ignore=unused, ignore_dangling_symlinks=True)
-    notice = render.render("wordpress/update-notice.part", is_staging=True)
+    notice = render.render("wordpress/update-notice.part", is_staging=True, is_editable=False, editable_hosts=())
     (root / "wp-config.php").write_text(_CONFIG.replace("@SOCKET@", sql.SOCKET_PATH).replace("@NOTICE@", notice))
     (root / "publishers.php").write_text(render.render("wordpress/publishers.php.j2", core="", prefix=RESULT_PREFIX))
     environment = os.environ | {"CONTENT": str(root.parent), "PUBLISHER": "https://127.0.0.1"}
@@ -140,7 +140,7 @@ class Site:
             checks.check_for_updates(SimpleNamespace(root=self.folder.parent))
         return read_report(self.folder.parent)
 
-    def _fetch_from_node(self, _node: str, _root: str, request: Any) -> Path:
+    def fetch_from_node(self, _node: str, _root: str, request: Any) -> Path:
         work = Path(mkdtemp(dir=self.folder.parent))
         result = self.run_script(action="download", folder=str(work), **request.selection)
         (work / downloads.RESULT_FILE).write_text(json.dumps(result))
@@ -153,7 +153,7 @@ class Site:
         data = Settings({"app": "wordpress", "wordpress_downloads": self.publisher.url})
         pending, notes, failures = PendingPatch(Path(mkdtemp(dir=self.folder.parent), "patch")), [], []
         with (
-            patch.object(plan, "_fetch_from_node", self._fetch_from_node),
+            patch.object(plan, "fetch_from_node", self._fetch_from_node),
             patch.object(plan, "add_final_note", notes.append),
             patch.object(plan, "fail_after_run", failures.append),
         ):

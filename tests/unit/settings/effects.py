@@ -52,7 +52,8 @@ _CONTEXTS: list[tuple[str, dict[str, Any]]] = [
     ("sbd_timeout", {"sbd_nodes": NAMES}),
     ("stonith_enabled|sbd_nodes", {"fencing": {}}),
     ("web_sources", _BALANCER | {"trusted_proxies": []}),
-    ("site_uid|staging_.*", {"further_sites": FURTHER_SITES}),
+    ("site_uid|staging_(?!editable).*", {"further_sites": FURTHER_SITES}),
+    ("staging_editable", {"app": "wordpress", "further_sites": FURTHER_SITES}),
     ("php_workers", {"further_sites": FURTHER_SITES, "php_workers": 2}),
     ("php_workers", {"php_workers": 200}),
     ("galera_max_connections", {"further_sites": FURTHER_SITES}),
@@ -142,6 +143,8 @@ def _write_repository() -> None:
 def _choose_change(key: str, settings: dict[str, Any]) -> dict[str, Any]:
     if key in ("https_certificate", "https_key"):
         return {"https_certificate": "second.pem", "https_key": "second.key"}
+    if key == "staging_editable":
+        return {"further_sites": FURTHER_SITES | {"test": FURTHER_SITES["test"] | {key: True}}}
     if key.startswith("staging_"):
         entry = FURTHER_SITES["test"] | {"staging_allow": []} | ({key: None} if key == "staging_of" else {})
         return {"further_sites": FURTHER_SITES | {"test": entry}}
