@@ -194,6 +194,7 @@ def test_changing_a_shared_module_changes_the_checksum_of_every_helper_program_t
         "console",
         "copy",
         "departure",
+        "editor",
         "docroot-keeper",
         "guard",
         "handover",

@@ -140,7 +140,7 @@ class Site:
             checks.check_for_updates(SimpleNamespace(root=self.folder.parent))
         return read_report(self.folder.parent)
 
-    def fetch_from_node(self, _node: str, _root: str, request: Any) -> Path:
+    def fetch_from_node(self, _node: str, _root: str, request: Any, _advice: str = "") -> Path:
         work = Path(mkdtemp(dir=self.folder.parent))
         result = self.run_script(action="download", folder=str(work), **request.selection)
         (work / downloads.RESULT_FILE).write_text(json.dumps(result))
@@ -153,10 +153,10 @@ class Site:
         data = Settings({"app": "wordpress", "wordpress_downloads": self.publisher.url})
         pending, notes, failures = PendingPatch(Path(mkdtemp(dir=self.folder.parent), "patch")), [], []
         with (
-            patch.object(plan, "fetch_from_node", self._fetch_from_node),
+            patch.object(plan, "fetch_from_node", self.fetch_from_node),
             patch.object(plan, "add_final_note", notes.append),
             patch.object(plan, "fail_after_run", failures.append),
         ):
             source = FolderSource(self.folder, data, self.version)
-            plan._download_updates("web1", source, pending, Selection.parse(options))
+            plan.download_updates(Selection.parse(options), "web1", source, pending)
         return Outcome(list(map(str, pending.packages)), "\n".join(notes), "".join(failures))
