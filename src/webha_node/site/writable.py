@@ -118,7 +118,8 @@ def link_folders(root: Path, release: str) -> None:
             link.rename(record_dir / _ORIGINAL)
         _create_parents(link)
         layout.replace_symlink(link, str(target))
-        layout.get_working_copy_stamp(root).unlink(missing_ok=True)  # that needs the link too
+        if (stamp := layout.get_working_copy_stamp(root)).exists():  # an editable site's copy needs the link too
+            stamp.unlink(missing_ok=True)
 
 
 def list_linked_folders(release_dir: Path) -> Iterator[str]:

@@ -39,13 +39,13 @@ def deploy(tmp_path, monkeypatch):
 def test_promoted_release_has_the_code_of_staging_and_the_env_file_of_the_live_site(deploy, capsys, live_files):
     live, _ = deploy("shop", live_files)
     staging, _ = deploy("test", {".env": "KEY=test", ".env.example": "KEY=", "new.php": "new"})
-    name = copy_release(staging, "test-1", live)
+    name = copy_release(Path(staging.root), "test-1", live, staging.name)
     files = read_files(layout.get_release_dir(Path(live.root), name))
     assert files == CODE | live_files | {".env.example": "KEY=", "new.php": "new"}
     assert "the settings in .env differ in the code of test, and were not copied" in capsys.readouterr().out
     assert name != "test-1"  # an update from staging's source must not take this release for its own
     layout.switch_release(Path(live.root), name)
-    assert copy_release(staging, "test-1", live) == name
+    assert copy_release(Path(staging.root), "test-1", live, staging.name) == name
 
 
 def test_update_after_a_promotion_is_compared_with_the_settings_file_of_the_sites_own_code(deploy, tmp_path):
@@ -53,7 +53,7 @@ def test_update_after_a_promotion_is_compared_with_the_settings_file_of_the_site
     staging, _ = deploy("test", {"wp-config.local.php": "of staging", "new.php": "new"})
     root = Path(live.root)
     (root / ".webha-site/wp-config.local.php").write_text("edited on the volume")
-    promoted = copy_release(staging, "test-1", live)
+    promoted = copy_release(Path(staging.root), "test-1", live, staging.name)
     bundled = layout.get_release_dir(root, promoted) / layout.BUNDLED_SHARED_DIR
     assert (read_files(bundled), bundled.stat().st_mode & 0o777) == ({"wp-config.local.php": "in the code"}, 0o700)
     for release, archive in (("same-local", "shop.tar"), ("changed-local", "test.tar")):
