@@ -220,7 +220,7 @@ class Sequence:
 
     def run(self, name: str, *arguments: str, codes: tuple[int, ...] = (0,), saves: str = "") -> Result:
         """Run a command for the site ``name``, and check its exit code and the restore points that it made."""
-        is_interrupted = bool(self._step.fault) and codes == (0,)
+        is_interrupted = bool(self._step.fault) and codes == (0,) and arguments[0] != "export"  # that only prepares
         if is_interrupted:
             arguments = self._interrupt(name, arguments)
         result = self.driver.run(*arguments)

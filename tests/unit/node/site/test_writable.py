@@ -109,7 +109,7 @@ def test_site_export_includes_writable_folders_except_caches_and_has_no_symlinks
     served = activate(root)
     for name in FOLDERS:
         (served / name / "written").write_text("")
-    exporter._pack_code(root, tmp_path / "code.tar.gz")
+    exporter._pack_code(root, tmp_path / "code.tar.gz", writable.read_folders(root))
     with tarfile.open(tmp_path / "code.tar.gz") as code:
         assert [member.name for member in code if member.issym()] == []
         written = {name for name in code.getnames() if name.endswith("written")}
