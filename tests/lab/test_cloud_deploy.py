@@ -48,12 +48,6 @@ def list_paired_ports(vip: str) -> set[str]:
 class Deployment:
     only_ssh: bool
 
-    def test_port_without_port_security_is_refused_with_a_command_that_helps(self, project: Project) -> None:
-        run_shell("openstack port set --no-security-group --disable-port-security web2")
-        output = project.run("pyinfra inventory.py deploy.py -y", code=1)
-        assert "port security is off on the OpenStack port of web2" in output
-        run_shell(re.findall(r"openstack port set [\w -]+", output)[0])
-
     def test_deploy_serves_the_site_at_a_floating_ip_and_a_second_run_changes_nothing(self, project: Project) -> None:
         assert project.deploy()
         address, log = find_floating_ip(VIP), (project.folder / "log").read_text()

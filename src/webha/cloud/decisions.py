@@ -291,18 +291,9 @@ def find_managed_pair(port: Port, address: str) -> Mapping[str, str] | None:
 def list_nodes_without_pair(cloud: Cloud, desired: DesiredCloud) -> dict[str, Port]:
     """Return the nodes whose port security would drop the virtual IP's packets, with their ports.
 
-    Raise ValueError if only some ports have port security. Neutron allows no address pair on the others, and ML2/OVN
-    delivers the virtual IP's packets only to ports that have one.
+    A port without port security needs no pair, and Neutron does not allow one.
     """
     ports = dict(sorted(find_cluster_network(cloud, desired).nodes.items()))
-    secured = [port for port in ports.values() if port.secured]
-    if secured and (unsecured := {node: port for node, port in ports.items() if not port.secured}):
-        groups = "".join(f" --security-group {group}" for group in secured[0].groups)
-        commands = [f"openstack port set --enable-port-security{groups} {port.id}" for port in unsecured.values()]
-        raise ValueError(
-            f"port security is off on the OpenStack port of {', '.join(unsecured)}, so the floating IP would not "
-            f"follow a failover there. Turn it on, with the other nodes' security groups: {'; '.join(commands)}"
-        )
     return {node: port for node, port in ports.items() if port.secured and not find_allowed_pair(port, desired.vip)}
 
 

@@ -266,11 +266,13 @@ def test_virtual_ip_is_added_to_allowed_address_pairs_beside_existing_ranges_and
     assert len(plan_address_pairs(build_project(ports=node_ports(pairs=build_pairs(*existing))), DESIRED)) == 3
 
 
-def test_port_security_that_is_off_on_only_some_nodes_is_refused():
+def test_openstack_port_without_port_security_gets_no_allowed_address_pair():
     first, second, third = node_ports()
-    with pytest.raises(ValueError, match=r"port of nodoha2.*--enable-port-security.* port-nodoha2"):
-        plan_address_pairs(build_project(ports=(first, replace(second, secured=False), third)), DESIRED)
-    assert plan_address_pairs(build_project(ports=node_ports(secured=False)), DESIRED) == []
+    cloud = build_project(ports=(first, replace(second, secured=False), third))
+    assert list_verbs_and_paths(plan_address_pairs(cloud, DESIRED)) == [
+        ("PUT", "/ports/port-nodoha"),
+        ("PUT", "/ports/port-nodoha3"),
+    ]
 
 
 def test_node_that_is_down_needs_no_port():
