@@ -290,11 +290,12 @@ class Sequence:
             self.run(name, *arguments, codes=(REFUSED,))
             return
         codes = (0, REFUSED) if "--until" in arguments and self._may_lack_logs else (0,)
-        result = self.run(name, *arguments, codes=codes, saves="restore")
+        replaces = not item or item in {*site.content.tables, *site.content.files}  # otherwise nothing is saved first
+        result = self.run(name, *arguments, codes=codes, saves="restore" if replaces else "")
         if result.code == REFUSED:
             return
         self._undo = None
-        if not item or item in {*site.content.tables, *site.content.files}:
+        if replaces:
             self._remember_undo(name, result, part, item)
         saved = deepcopy(point.content)
         if part == "all":
