@@ -1,6 +1,6 @@
-"""What Nova does to a port when it starts an instance: ``python -m lab.nova PORT``, in the hub's namespace.
+"""The lab's stand-in for Nova, which binds a Neutron port to the cloud's only host.
 
-It binds the port to the cloud's only host, and prints it as an :class:`Instance` in JSON.
+Run ``python -m lab.nova PORT`` in the hub's namespace. It prints the port as an :class:`Instance` in JSON.
 """
 
 import json

@@ -37,7 +37,7 @@ def _allow(*actions: str) -> dict[str, Any]:
 
 @dataclass(frozen=True)
 class S3Server:
-    """It has the buckets "points" and, with object lock, "locked". Each key's ID is the name of its policy."""
+    """A MinIO with the buckets "points" and, with object lock, "locked". Each key's ID is its policy's name."""
 
     url: str
     folder: Path

@@ -34,13 +34,9 @@ _HEADER = f"# {MANAGED_HEADER} (tasks/backups.py)\n"
 
 def get_certificate_name(target: str) -> str | None:
     """Return the name of the secret that can hold a private certificate of the target's server."""
-    return (
-        "backup_rest_certificate"
-        if is_rest_target(target)
-        else "backup_s3_certificate"
-        if is_s3_target(target)
-        else None
-    )
+    if is_rest_target(target):
+        return "backup_rest_certificate"
+    return "backup_s3_certificate" if is_s3_target(target) else None
 
 
 def build_option_variables(data: Settings) -> dict[str, str]:

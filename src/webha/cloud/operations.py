@@ -72,6 +72,11 @@ def _read_floating_ip(cloud_name: str, desired: DesiredCloud) -> tuple[Cloud, st
     return project, address
 
 
+def _is_blocked_by_rules(cloud_name: str, desired: DesiredCloud, port: int) -> bool:
+    project = _query_project_cached(cloud_name, desired, groups=True)
+    return project is not None and not project.problem and security_groups.blocks_port(project, desired, port)
+
+
 def _report_in_dry_run(message: str) -> None:
     """Add a message to the final summary of a dry run.
 
@@ -237,10 +242,7 @@ def floating_ip_reachable(cloud_name: str, wanted: DesiredCloud, schemes: Sequen
         if not is_public:
             add_final_note(f"{url} could not be checked, because web_sources admits only some visitors.")
             break
-        rules = _query_project_cached(cloud_name, wanted, groups=True)
-        if outcome is Outcome.SILENT or (
-            rules and not rules.problem and security_groups.blocks_port(rules, wanted, port)
-        ):
+        if outcome is Outcome.SILENT or _is_blocked_by_rules(cloud_name, wanted, port):
             raise shell.RefusedError(
                 f"the site does not answer at {url}. {floating_ips.explain_silence(project, wanted, port)}"
             )
@@ -248,7 +250,7 @@ def floating_ip_reachable(cloud_name: str, wanted: DesiredCloud, schemes: Sequen
             f"{url} could NOT be checked, because this machine does not reach the floating IPs. Open it elsewhere."
         )
     host.noop(f"{address} leads to {wanted.vip}")
-    yield from ()
+    yield from ()  # an operation must be a generator, and this one has no command
 
 
 @operation()

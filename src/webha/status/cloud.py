@@ -29,17 +29,15 @@ class ProjectQuery:
 
     def find_problems(self, absent: Iterable[str]) -> tuple[Problem, ...]:
         """Wait for the answer, and return what is wrong. The ``absent`` nodes need not have a port."""
-        return (
-            tuple(find_cloud_problems(self._answer.get(), self._desired(absent), self._public_ports))
-            if self._answer is not None
-            else ()
-        )
+        if self._answer is None:
+            return ()
+        return tuple(find_cloud_problems(self._answer.get(), self._desired(absent), self._public_ports))
 
 
 def _query_project(cloud_name: str, desired: DesiredCloud) -> Cloud:
     command = build_query_command(cloud_name, desired.addresses, desired.tag, desired.floating_ip, groups=True)
     try:
-        query = subprocess.run(command, capture_output=True, text=True, timeout=_TIMEOUT_SECONDS, check=False)  # noqa: S603 (our module)
+        query = subprocess.run(command, capture_output=True, text=True, timeout=_TIMEOUT_SECONDS, check=False)  # noqa: S603 (runs this package's own module, without a shell)
         return parse_project(query.stdout)
     except subprocess.TimeoutExpired, ProbeError:
         return Cloud(problem=f"cloud {cloud_name!r} gave no answer within {_TIMEOUT_SECONDS} s")
