@@ -16,6 +16,14 @@ from webha.layers.lists import list_ports
 from webha.settings.schema import Settings
 
 
+class PendingError(ValueError):
+    """A plan needs an object that an earlier operation creates. A dry run lists ``work`` instead of refusing."""
+
+    def __init__(self, message: str, work: str) -> None:
+        super().__init__(message)
+        self.work = work
+
+
 @dataclass(frozen=True)
 class DesiredCloud:
     """The desired OpenStack configuration. ``nodes`` holds the name and IP address of each node.

@@ -17,8 +17,9 @@ def plan_floating_ip(cloud: Cloud, desired: DesiredCloud) -> list[NeutronRequest
         )
     port = find_vip_port(cloud, desired)
     if port is None:
-        raise ValueError(
-            f"no OpenStack port holds the vip {desired.vip} yet: the floating IP is associated once that port exists"
+        raise decisions.PendingError(
+            f"no OpenStack port holds the vip {desired.vip} yet: the floating IP is associated once that port exists",
+            f"associate {desired.floating_ip or 'a floating IP'} with {desired.vip}",
         )
     associated = [floating_ip for floating_ip in cloud.floating if floating_ip.port == port.id]
     floating = _choose_floating_ip(cloud, desired, associated)

@@ -23,6 +23,7 @@ from webha.machine.operations import Commands, File, managed_files
 from webha.run.context import can_change_membership, get_control_hosts, is_control_host
 from webha.run.current import get_run
 from webha.run.fact_cache import operation
+from webha.run.refusal import refuse_run
 from webha.run.summary import add_final_note
 from webha_node.system.hints import TaskHint
 from webha_node.system.vip import FLOATING_IP_PATH
@@ -77,12 +78,16 @@ def _is_blocked_by_rules(cloud_name: str, desired: DesiredCloud, port: int) -> b
     return project is not None and not project.problem and security_groups.blocks_port(project, desired, port)
 
 
+def _is_dry_run() -> bool:
+    return "--dry" in sys.argv
+
+
 def _report_in_dry_run(message: str) -> None:
     """Add a message to the final summary of a dry run.
 
     pyinfra's ``--dry`` lists only the names of the operations that would make a change.
     """
-    if "--dry" in sys.argv:
+    if _is_dry_run():
         add_final_note(message)
 
 
@@ -98,7 +103,10 @@ def _apply_plan(
     try:
         requests = planner(project, desired)
     except ValueError as error:
-        _report_in_dry_run(f"cloud {cloud_name}: {error}")
+        if isinstance(error, decisions.PendingError):
+            _report_in_dry_run(f"cloud {cloud_name}, to do: {error.work}")
+        elif _is_dry_run():
+            refuse_run(str(error))
         raise shell.RefusedError(str(error)) from error
     if not requests:
         host.noop(noop_message)

@@ -8,6 +8,7 @@ from typing import Any
 from webha.cloud.decisions import (
     DesiredCloud,
     NeutronRequest,
+    PendingError,
     build_port_update,
     build_tag_request,
     find_cluster_network,
@@ -106,7 +107,10 @@ def plan_group_attachments(cloud: Cloud, desired: DesiredCloud) -> list[NeutronR
         return []
     group = find_managed_group(cloud, desired)
     if group is None:
-        raise ValueError(f"the security group {desired.security_group!r} is not there yet in OpenStack: run this again")
+        raise PendingError(
+            f"the security group {desired.security_group!r} is not there yet in OpenStack: run this again",
+            f"attach {desired.security_group} to the nodes' ports",
+        )
     return [
         build_port_update(
             port, f"attach {group.name} to the port of {node}", {"security_groups": [*port.groups, group.id]}

@@ -18,6 +18,7 @@ from webha.cloud.facts import OpenStackProject
 from webha.cloud.state import Cloud
 from webha.ground.probe import SET_ENGLISH_LOCALE
 from webha.run.current import Run
+from webha.run.refusal import RunRefusedError
 
 from ..stubs import execute, execute_operation
 from .test_decisions import PAIR, VIP, build_project, instance_port, managed_port, node_ports, unmanaged_port
@@ -234,11 +235,20 @@ def test_openstack_security_groups_are_queried_only_if_one_is_configured_or_duri
 
 
 @pytest.mark.parametrize("dry", [True, False])
-def test_planned_openstack_requests_and_errors_are_listed_in_the_summary_only_in_a_dry_run(monkeypatch, dry):
+def test_planned_openstack_requests_are_listed_in_the_summary_only_in_a_dry_run(monkeypatch, dry):
     notes = []
     monkeypatch.setattr(cloud, "add_final_note", notes.append)
     monkeypatch.setattr(sys, "argv", ["pyinfra", *(["--dry"] if dry else [])])
     run_operation(cloud.vip_port, empty_project())
-    run_operation(cloud.address_pairs, Cloud(problem="down"))
-    expected = [f"cloud lab, to do: make port vip-hacloud with {VIP}", "cloud lab: down"]
+    run_operation(cloud.floating_ip, empty_project())
+    expected = [
+        f"cloud lab, to do: make port vip-hacloud with {VIP}",
+        f"cloud lab, to do: associate {FULL_DESIRED.floating_ip} with {VIP}",
+    ]
     assert notes == (expected if dry else [])
+
+
+def test_dry_run_is_refused_if_the_cloud_cannot_be_set_up(monkeypatch):
+    monkeypatch.setattr(sys, "argv", ["pyinfra", "--dry"])
+    with pytest.raises(RunRefusedError, match="down"):
+        run_operation(cloud.address_pairs, Cloud(problem="down"))
