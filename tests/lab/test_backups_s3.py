@@ -55,6 +55,16 @@ def test_three_backups_a_drill_and_a_restore(
     on("nodoha", f"rm {UPLOAD}")
     run_webha("restore", "-y", "--part", "all", "--no-before", "--confirm", "hacloud", *options)
     assert on("nodoha", f"cat {UPLOAD}") == f"{key} 2"
+    if bucket == "locked":
+        check_table_restore_and_unreachable_target(server, options)
+
+
+def check_table_restore_and_unreachable_target(server: S3Server, options: tuple[str, ...]) -> None:
+    output = run_webha("restore", "-y", "--table", "users", "--confirm", "hacloud", *options)
+    assert "restored the table users from the point" in output
+    output = nodes.expect_refusal("tasks/backup.py", "--data", f"backup_target=s3:https://{GATEWAY}:9/points")
+    assert ":9/points cannot be reached: " in output, output[-2000:]
+    assert server.url in on("nodoha", "grep REPOSITORY /etc/webha/backup.env")
 
 
 def test_read_only_key_rebuilds_a_cluster_that_has_left_a_lock(server: S3Server, tmp_path: Path) -> None:

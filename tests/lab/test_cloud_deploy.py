@@ -8,6 +8,7 @@ from collections.abc import Iterator
 
 import pytest
 
+from lab.layout import run_command
 from tests.lab import nodes
 from tests.lab.instances import MACHINES, Project, fetch_page, find_floating_ip, run_shell, watch_site
 from tests.lab.nodes import VIP
@@ -37,7 +38,11 @@ def project(
 ) -> Iterator[Project]:
     machines.state = None
     yield Project.create(tmp_path_factory.mktemp("cloud") / "cluster", only_ssh=request.cls.only_ssh)
+    read_boot_id = "cat /proc/sys/kernel/random/boot_id"
+    boot_id = nodes.on("cloud", read_boot_id)
     nodes.lab("reset", timeout=900)
+    assert nodes.on("cloud", read_boot_id) != boot_id, "a reset must also replace the cloud"
+    assert run_command("pgrep", "-fc", "lab[.]keeper cloud$").strip() == "1"
 
 
 def list_paired_ports(vip: str) -> set[str]:
