@@ -7,10 +7,10 @@ from webha.ground.manifest import EDITOR_UNIT_PREFIX, RUNTIME_DIR, UNIT_DIR, Com
 from webha.machine.operations import File
 from webha.settings.configured_site import ConfiguredSite
 from webha_node.site import layout
-from webha_node.site.editing import program
+from webha_node.site.editing import program, working_copy
 from webha_node.site.tools import EDITOR_SCRIPT
 from webha_node.site.webroot import get_document_root
-from webha_node.system.sites import get_site_root
+from webha_node.system.sites import get_site_path, get_site_root
 from webha_node.web.account import Account
 
 
@@ -39,9 +39,11 @@ class Editor:
     @property
     def part(self) -> Component:
         root = get_site_root("", self.site_name)
+        run_files = (working_copy.CHECKSUMS_FILE, program.CHANGING_FILE, program.LOCK_FILE)
+        paths = (layout.get_working_copy_stamp(root), *(get_site_path(path, root) for path in run_files))
         return Component(
             f"editor of the site {self.site_name}",
-            files=(self.script, str(layout.get_working_copy_stamp(root)), str(layout.get_working_copy(root))),
+            files=(self.script, *map(str, paths), str(layout.get_working_copy(root))),
             units=(self.socket_unit,),
             companions=(self.service_unit,),
             stop=f"systemctl stop '{self.name}@*' || :",

@@ -50,7 +50,7 @@ class FolderSource:
             raise ReleaseError(
                 f"{self.folder} differs from the running release, for example in {names[0]}. If that is your change, "
                 f"or one that was rolled back and is still wanted, first deploy it with {TaskHint('site')}. Otherwise, "
-                f"put the running code back into the folder: {TaskHint('export')} downloads it"
+                f"put the running code back into the folder: {TaskHint('export', to='FOLDER')} downloads it"
             )
 
     def build_release(self, patch: PendingPatch) -> Release:

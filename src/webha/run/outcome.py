@@ -19,6 +19,7 @@ from pyinfra.context import ctx_host
 
 from webha.run import changes, failure, login_errors, pyinfra_patches, summary
 from webha.run.arguments import get_needed_nodes
+from webha.run.connection import CONNECTION_ENDED_MESSAGE
 from webha.run.refusal import RunRefusedError
 from webha.settings.schema import Settings
 from webha_node.system.task_commands import NeededNodes
@@ -35,7 +36,7 @@ def is_refusal(state: State, error: BaseException | None) -> bool:
     if isinstance(error, RunRefusedError):
         return True
     if state.current_stage < StateStage.Execute:
-        return not state.failed_hosts
+        return not state.failed_hosts and CONNECTION_ENDED_MESSAGE not in str(error)
     metas = [operation.operation_meta for host in state.failed_hosts for operation in state.ops[host].values()]
     failed = [meta for meta in metas if meta.is_complete() and meta.did_error()]
     return bool(failed) and all(map(changes.has_refused, failed))

@@ -9,7 +9,7 @@ from webha.machine.operations import Commands
 from webha.run import fact_cache, survey
 from webha.run.fact_cache import operation
 from webha.run.refusal import refuse_run
-from webha.run.remote import CommandError, NodeRunner, run_or_refuse
+from webha.run.remote import NodeRefusedError, NodeRunner, run_or_refuse
 from webha.run.summary import add_final_note
 from webha.settings.configured_site import ConfiguredSite
 from webha.site.facts import SiteReleases, read_releases
@@ -39,12 +39,12 @@ def announce_posts(origin: ConfiguredSite, target: ConfiguredSite, posts: Sequen
             lines = (
                 NodeRunner(root=target.root).call_program(node, UndeletePosts(origin.name, posts, True)).splitlines()
             )
-    except CommandError as error:
+    except NodeRefusedError as error:
         refuse_run(str(error))
     if not lines:
         add_final_note(
             f"{target.name} lacks nothing of that. To look at an earlier state, run "
-            f"{TaskHint('copy_site', origin=target.name, to=origin.name, point='ID')}"
+            f"{TaskHint('copy_site', origin=target.name, to=origin.name)} with {OptionHint('point', 'ID')}"
         )
     elif posts:
         logger.info("%s", "\n    ".join([f"This adds to {target.name}:", *lines]))

@@ -17,7 +17,7 @@ from webha_node.site.replacement import read_marker
 from webha_node.site.updates.script import clean_text, run_script
 from webha_node.site_copy.data import build_url_pattern
 from webha_node.system.files import create_files_as, rename_durably
-from webha_node.system.refusal import ChangeRefusedError
+from webha_node.system.refusal import ChangeError, ChangeRefusedError
 from webha_node.web.account import find_account
 
 SCRIPT = f"{SCRIPTS_DIR}/wordpress-posts.php"
@@ -48,7 +48,13 @@ def undelete_posts(source: Site, target: Site, request: protocol.UndeletePosts) 
 
 
 def _call(site: Site, **request: object) -> dict[str, Any]:
-    return run_script(Application(site), _TIMEOUT_SECONDS, SCRIPT, **request)
+    """Run one of the script's actions. Only the final import, which has the ``moves``, can have changed something."""
+    try:
+        return run_script(Application(site), _TIMEOUT_SECONDS, SCRIPT, **request)
+    except ChangeError as error:
+        if "moves" in request:
+            raise
+        raise ChangeRefusedError(str(error)) from error
 
 
 def _print_lines(result: dict[str, Any]) -> None:

@@ -62,6 +62,9 @@ def test_hints_know_the_steps_of_a_deploy_in_order() -> None:
     assert (*included, "fencing", "cloud") == STEPS  # tasks/vip.py includes the last two
 
 
+EXAMPLES = {"point": "1a2b3c4d", "until": "2026-01-31 12:00"}  # for the options that do not accept a number
+
+
 def list_strings(node: ast.AST) -> Iterator[str]:
     """Yield the strings below ``node``, except docstrings. The values in an f-string become ``13``."""
     if isinstance(node, ast.JoinedStr):
@@ -98,7 +101,10 @@ def list_calls(name: str) -> Iterator[tuple[str, dict]]:
             values = {option.arg: option.value for option in call.keywords if option.arg}
             yield (
                 call.args[0].value,
-                {key: value.value if isinstance(value, ast.Constant) else "13" for key, value in values.items()},
+                {
+                    key: value.value if isinstance(value, ast.Constant) else EXAMPLES.get(key, "13")
+                    for key, value in values.items()
+                },
             )
 
 

@@ -6,6 +6,7 @@ from fnmatch import fnmatch
 import pytest
 from pyinfra.api.command import StringCommand
 
+from webha.apache.editor import Editor
 from webha.galera.facts import AccountGrants, Galera
 from webha.galera.manifest import TRANSFER_ACCOUNT
 from webha.ground import probe
@@ -54,7 +55,7 @@ def test_reset_skips_database_accounts_if_mariadb_is_down_and_refuses_if_grants_
 
 def test_every_run_webha_path_in_the_source_is_listed_for_removal_by_reset():
     """Daemons' digest files are listed with their units, and the bytecode cache is removed with the archive."""
-    listed = {*list_managed_paths(13), str(BYTECODE_CACHE_DIR)}
+    listed = {*list_managed_paths(13), str(BYTECODE_CACHE_DIR), *Editor("main").part.paths}  # those get a site's label
     referenced = set()
     for path in [*(ROOT / "src").rglob("*.py"), *(ROOT / "templates").rglob("*.j2")]:
         referenced |= set(re.findall(r"/run/webha[-/][a-z][A-Za-z0-9./_-]*[a-z0-9]", path.read_text()))

@@ -24,8 +24,8 @@ from webha_node.system.sites import get_site_path
 
 Values = Site
 SITE_VARIABLE, KEEP_VARIABLE = "WEBHA_SITE", "WEBHA_KEEP"
-_CHANGING_FILE = Path("/run/webha/working-copy.changing")  # exists while a change is neither saved nor dropped
-_LOCK_FILE = Path("/run/webha/working-copy.lock")
+CHANGING_FILE = Path("/run/webha/working-copy.changing")  # exists while a change is neither saved nor dropped
+LOCK_FILE = Path("/run/webha/working-copy.lock")
 _MAX_LINE_BYTES = 16
 
 
@@ -34,7 +34,7 @@ class Session:
 
     def __init__(self, root: Path) -> None:
         self._root, self._working_copy = root, WorkingCopy(root)
-        self._stamp, self._changing = layout.get_working_copy_stamp(root), get_site_path(_CHANGING_FILE, root)
+        self._stamp, self._changing = layout.get_working_copy_stamp(root), get_site_path(CHANGING_FILE, root)
         self._release = files.read_text_or_empty(self._stamp)
         self.has_saved = False
 
@@ -78,7 +78,7 @@ class Session:
 def main(first_site: Site) -> None:
     os.umask(0o022)
     root = Path(select_site(first_site, os.environ[SITE_VARIABLE]).root)
-    with files.hold_local_lock(get_site_path(_LOCK_FILE, root)):
+    with files.hold_local_lock(get_site_path(LOCK_FILE, root)):
         session = Session(root)
         try:
             session.catch_up()

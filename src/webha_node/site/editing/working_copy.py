@@ -29,7 +29,7 @@ from webha_node.system.sites import get_site_path
 from webha_node.web.account import find_account
 
 MAX_BYTES, MAX_ENTRIES, _MAX_DEPTH, _MAX_PATH_BYTES = 2 << 30, 200_000, 40, 800
-_CHECKSUMS_FILE = Path("/run/webha/working-copy.checksums")  # so all files are read again after a power cut
+CHECKSUMS_FILE = Path("/run/webha/working-copy.checksums")  # so all files are read again after a power cut
 # WordPress unpacks and logs here. These are neither saved nor reset.
 _SCRATCH_PATHS = ("wp-content/upgrade", "wp-content/upgrade-temp-backup", "wp-content/debug.log")
 # These would configure git on the control machine, or be left out of the next release. PHP may write its log anywhere.
@@ -44,7 +44,7 @@ class WorkingCopy:
     def __init__(self, root: Path) -> None:
         self._root, self._folder = root, layout.get_working_copy(root)
         self._account = pwd.getpwnam(find_account(root).user)
-        self._checksums_file = get_site_path(_CHECKSUMS_FILE, root)
+        self._checksums_file = get_site_path(CHECKSUMS_FILE, root)
         self._checksums: dict[str, str] = json.loads(files.read_text_or_empty(self._checksums_file) or "{}")
 
     def reset(self, release: str) -> None:

@@ -24,8 +24,8 @@ SITE = build_wordpress("7.0") | prefix_names(f"{PLUGINS}/", build_plugin("forms"
 def root(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     """The folder of a site that runs ``SITE``."""
     monkeypatch.setattr(working_copy, "find_account", lambda _root: SimpleNamespace(user=getpass.getuser()))
-    monkeypatch.setattr(working_copy, "_CHECKSUMS_FILE", tmp_path / "checksums")
-    monkeypatch.setattr(program, "_CHANGING_FILE", tmp_path / "changing")
+    monkeypatch.setattr(working_copy, "CHECKSUMS_FILE", tmp_path / "checksums")
+    monkeypatch.setattr(program, "CHANGING_FILE", tmp_path / "changing")
     monkeypatch.setattr(web_server, "SERVED_RELEASE_FILE", tmp_path / "served")
     monkeypatch.setattr(layout, "get_working_copy_stamp", lambda _root: tmp_path / "stamp")
     folder = tmp_path / "volume"
