@@ -52,6 +52,7 @@ sed -i 's/^processes = .*/processes = 1/' /etc/keystone/keystone-uwsgi.ini
 # The userspace datapath needs no kernel module, and a container cannot load one.
 ln -sf /bin/true /usr/share/openvswitch/scripts/ovs-kmod-ctl
 systemctl start ovn-central openvswitch-switch
+timeout 120 sh -c 'until ovn-nbctl show && ovn-sbctl show; do sleep 1; done' # the units do not wait for their sockets
 ovn-nbctl set-connection ptcp:6641:127.0.0.1
 ovn-sbctl set-connection ptcp:6642:127.0.0.1
 ovs-vsctl set-manager ptcp:6640:127.0.0.1 -- add-br br-ex -- set bridge br-ex datapath_type=netdev \
