@@ -123,8 +123,9 @@ def _build_cloud_image(base: Path, cloud_image: Path) -> None:
     CLOUDS_YAML.unlink()
     if tenant_result.returncode != 0:
         raise LabError(f"{_read_last_line(log)} (all of it: {log})")
-    access.try_ssh_command(CLOUD, "apt-get clean; systemctl poweroff", timeout=10)
-    wait_for_condition(lambda: not node.is_on(CLOUD), 60, f"the cloud's node does not shut down: see {CLOUD.console}")
+    # Neutron's workers have nothing to save, so the shutdown need not wait for them.
+    access.try_ssh_command(CLOUD, "apt-get clean; systemctl kill -s KILL neutron-api; systemctl poweroff", timeout=30)
+    wait_for_condition(lambda: not node.is_on(CLOUD), 120, f"the cloud's node does not shut down: see {CLOUD.console}")
     run_command("umount", str(CLOUD.root))
     (CLOUD.disk / "upper").rename(cloud_image)
 

@@ -41,6 +41,7 @@ class S3Server:
 
     url: str
     folder: Path
+    prefix: tuple[str, ...]  # runs a command in the server's network
 
     @property
     def certificate(self) -> Path:
@@ -49,7 +50,7 @@ class S3Server:
     def run_client(self, *arguments: str) -> str:
         """Run MinIO's client as the administrator. The server's name is "s3"."""
         login = self.url.replace("//", f"//admin:{SECRET}@")
-        command = ("mc", "--config-dir", str(self.folder / "client"), *arguments)
+        command = (*self.prefix, "mc", "--config-dir", str(self.folder / "client"), *arguments)
         environment = {"PATH": _PATH, "MC_HOST_s3": login, "MC_REGION": REGION, "HOME": str(self.folder)}
         return subprocess.run(command, env=environment, capture_output=True, text=True, check=True).stdout
 
@@ -58,7 +59,7 @@ class S3Server:
 def run_s3_server(folder: Path, address: str, *prefix: str, host: str = "") -> Iterator[S3Server]:
     """Yield a server at ``address``. With ``host``, its buckets are also subdomains of that name."""
     with socket.create_server(("127.0.0.1", 0)) as probe:
-        server = S3Server(f"https://{address}:{probe.getsockname()[1]}", folder)
+        server = S3Server(f"https://{address}:{probe.getsockname()[1]}", folder, prefix)
     _write_certificates(server, [address, *([host, f"points.{host}"] if host else [])])
     environment = {"PATH": _PATH, "MINIO_ROOT_USER": "admin", "MINIO_ROOT_PASSWORD": SECRET, "MINIO_DOMAIN": host}
     environment |= {"MINIO_SITE_REGION": REGION, "MINIO_BROWSER": "off", "MINIO_UPDATE": "off", "HOME": str(folder)}
