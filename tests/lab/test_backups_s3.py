@@ -35,9 +35,9 @@ def server(machines: Machines, tmp_path_factory: pytest.TempPathFactory) -> Iter
     ("bucket", "key", "settings"),
     [
         ("points", "no-deletion", ("backup_append_only=True",)),
-        ("locked", "everything", ()),
-        ("points", "no-location", (f"backup_s3_region={REGION}", "backup_s3_lookup=dns")),
-        ("points", "documented", ("backup_append_only=True",)),
+        ("locked", "everything", ("backup_append_only=False",)),
+        ("points", "no-location", (f"backup_s3_region={REGION}", "backup_s3_lookup=dns", "backup_append_only=False")),
+        ("points", "documented", ("backup_s3_lookup=auto", "backup_append_only=True")),
     ],
 )
 def test_three_backups_a_drill_and_a_restore(
@@ -75,6 +75,7 @@ def test_read_only_key_rebuilds_a_cluster_that_has_left_a_lock(server: S3Server,
     assert json.loads(on("nodoha", f"{LOAD_CREDENTIALS}; restic --no-cache --no-lock cat lock {lock}"))["exclusive"]
     nodes.lab("reset")
     folder = tmp_path / "rebuilt"
+    folder.mkdir()
     write_secret_file("backup_s3_id", "read-only", folder / "secrets")
     for name in ("backup_password", "backup_s3_secret", "backup_s3_certificate"):
         shutil.copy(ROOT / "secrets" / name, folder / "secrets")
