@@ -17,7 +17,8 @@ from tests.lab.test_append_only import run_webha
 from tests.s3_server import NEEDS_MINIO, REGION, SECRET, S3Server, run_s3_server
 from webha.secrets.credentials import write_secret_file
 
-pytestmark = [NEEDS_MINIO, pytest.mark.needs("deployed"), pytest.mark.spoils, pytest.mark.any_release, pytest.mark.long]
+pytestmark = [NEEDS_MINIO, pytest.mark.needs("deployed"), pytest.mark.spoils, pytest.mark.any_release]
+pytestmark += [pytest.mark.long, pytest.mark.very_long]
 HOST, UPLOAD = "s3.example.org", f"{DOCROOT}/sites/default/files/s3.txt"
 LOAD_CREDENTIALS = "set -a; . /etc/webha/backup.env"
 
