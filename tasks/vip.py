@@ -119,7 +119,6 @@ if context.is_cluster_node() and data.openstack_cloud:
             cloud_name=data.openstack_cloud,
             wanted=desired_cloud,
             schemes=schemes,
-            is_public=not data.web_sources,
             _if=context.is_first_node,
         )
 

@@ -1,6 +1,6 @@
 """Planning of the Neutron requests that associate a floating IP with the virtual IP's port."""
 
-from webha.cloud import decisions
+from webha.cloud import decisions, security_groups
 from webha.cloud.decisions import DesiredCloud, NeutronRequest, build_tag_request, find_vip_port, is_managed
 from webha.cloud.state import Cloud, FloatingIp, Port
 
@@ -46,10 +46,8 @@ def explain_silence(cloud: Cloud, desired: DesiredCloud, port: int) -> str:
             "Port security is off on the nodes' ports, and a cloud with OVN needs it for a virtual IP. Turn it on for "
             "each: openstack port set --enable-port-security --security-group GROUP PORT"
         )
-    return (
-        f"The nodes' security group probably does not admit TCP port {port}: add that rule, or set "
-        'openstack_security_group = "webha". If it admits only your visitors, list them in web_sources'
-    )
+    command = security_groups.format_rule_command(cloud, desired, port)
+    return f"The nodes' security group probably does not admit TCP port {port}: {command}"
 
 
 def _choose_floating_ip(cloud: Cloud, desired: DesiredCloud, associated: list[FloatingIp]) -> FloatingIp | None:
@@ -66,11 +64,19 @@ def _choose_floating_ip(cloud: Cloud, desired: DesiredCloud, associated: list[Fl
         for floating_ip in cloud.floating
         if is_managed(floating_ip, desired) and floating_ip.port in unused_port_ids
     ]
-    return next(iter([*associated, *leftover_ips]), None)
+    # DNS still points to one that was moved to another port, so it must not be replaced silently.
+    moved_ips = [floating_ip for floating_ip in cloud.floating if is_managed(floating_ip, desired)]
+    return next(iter([*associated, *leftover_ips, *moved_ips]), None)
 
 
 def _require_takeover_allowed(cloud: Cloud, desired: DesiredCloud, floating: FloatingIp) -> None:
     current_port = next((port for port in cloud.ports if port.id == floating.port), None)
+    nodes = {port.id: node for node, port in decisions.find_cluster_network(cloud, desired).nodes.items()}
+    if floating.port in nodes and not desired.takeover:
+        raise ValueError(
+            f"the floating IP {floating.address} is associated with {floating.fixed} (port {nodes[floating.port]}), "
+            "which is a node and may need it for SSH: choose another floating_ip"
+        )
     if desired.takeover or current_port in decisions.find_removable_ports(cloud, desired):
         return
     port_label = f"port {current_port.label}" if current_port else f"port {floating.port}"

@@ -111,7 +111,10 @@ def _describe_http_error(error: sdk.HttpException, message: str) -> str:
     if (error.status_code or 0) >= 500:  # noqa: PLR2004 (HTTP's server errors)
         return f"has a server error ({message}): run this again when it has recovered"
     if error_type == "PolicyNotAuthorized" and "floating_ip_address" in message:
-        return "does not let a project's member ask for a specific address: set floating_ip = None to allocate any"
+        return (
+            "does not let a project's member ask for a specific address, and the project does not have the one in "
+            "floating_ip: correct it, or set floating_ip = None to allocate any"
+        )
     return f"answered: {message} What to do: {_REMEDIES.get(error_type, 'fix that, then run this again')}"
 
 

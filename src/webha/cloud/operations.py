@@ -15,6 +15,7 @@ from pyinfra.context import host, state
 from webha.cloud import decisions, floating_ips, removal, security_groups
 from webha.cloud.decisions import DesiredCloud, NeutronRequest
 from webha.cloud.facts import OpenStackProject, OutsideVisit
+from webha.cloud.security_groups import Access
 from webha.cloud.state import Cloud
 from webha.cloud.visitor import Outcome
 from webha.ground import shell
@@ -61,9 +62,9 @@ def read_vip_port_mac(cloud_name: str, desired: DesiredCloud) -> str | None:
     return port.mac if port else None
 
 
-def _read_floating_ip(cloud_name: str, desired: DesiredCloud) -> tuple[Cloud, str]:
+def _read_floating_ip(cloud_name: str, desired: DesiredCloud, groups: bool = False) -> tuple[Cloud, str]:
     """Return the project, and the floating IP that leads to the virtual IP. Refuse if there is none."""
-    project = _query_project_cached(cloud_name, desired)
+    project = _query_project_cached(cloud_name, desired, groups)
     try:
         address = project and floating_ips.find_associated_address(project, desired)
     except ValueError as error:
@@ -71,11 +72,6 @@ def _read_floating_ip(cloud_name: str, desired: DesiredCloud) -> tuple[Cloud, st
     if not project or not address:
         raise shell.RefusedError(f"no floating IP is associated with {desired.vip} yet: run {TaskHint('cloud')}")
     return project, address
-
-
-def _is_blocked_by_rules(cloud_name: str, desired: DesiredCloud, port: int) -> bool:
-    project = _query_project_cached(cloud_name, desired, groups=True)
-    return project is not None and not project.problem and security_groups.blocks_port(project, desired, port)
 
 
 def _is_dry_run() -> bool:
@@ -228,7 +224,7 @@ def keep_former_vip(address: str) -> Commands:
 
 
 @operation()
-def floating_ip_reachable(cloud_name: str, wanted: DesiredCloud, schemes: Sequence[str], is_public: bool) -> Commands:
+def floating_ip_reachable(cloud_name: str, wanted: DesiredCloud, schemes: Sequence[str]) -> Commands:
     """Check that the floating IP leads to the site, by a request from the control machine.
 
     If that machine does not reach the floating IPs at all, the operation checks the security groups' rules instead.
@@ -236,7 +232,6 @@ def floating_ip_reachable(cloud_name: str, wanted: DesiredCloud, schemes: Sequen
     + cloud_name: name of the cloud in clouds.yaml, or ``envvars``
     + wanted: the desired OpenStack configuration
     + schemes: URL schemes to check, "http" and/or "https"
-    + is_public: whether the site admits every address; if it does not, silence proves nothing
     """
     if not state.is_executing:
         return
@@ -247,13 +242,14 @@ def floating_ip_reachable(cloud_name: str, wanted: DesiredCloud, schemes: Sequen
         outcome = get_control_hosts()[0].get_fact(OutsideVisit, url=url, neighbours=neighbours)
         if outcome is Outcome.SERVED:
             continue
-        if not is_public:
-            add_final_note(f"{url} could not be checked, because web_sources admits only some visitors.")
-            break
-        if outcome is Outcome.SILENT or _is_blocked_by_rules(cloud_name, wanted, port):
-            raise shell.RefusedError(
-                f"the site does not answer at {url}. {floating_ips.explain_silence(project, wanted, port)}"
-            )
+        project, _ = _read_floating_ip(cloud_name, wanted, groups=True)
+        access = security_groups.find_access(project, wanted, port)
+        if access is Access.SOME:
+            add_final_note(f"{url} could not be checked, because the security groups admit only some addresses.")
+            continue
+        if outcome is Outcome.SILENT or access is Access.NOBODY:
+            reason = floating_ips.explain_silence(project, wanted, port)
+            raise shell.RefusedError(f"the site does not answer at {url}. {reason}")
         add_final_note(
             f"{url} could NOT be checked, because this machine does not reach the floating IPs. Open it elsewhere."
         )

@@ -3,6 +3,8 @@
 The group admits web traffic from anywhere and cluster traffic between the nodes.
 """
 
+from enum import IntEnum
+from shlex import quote
 from typing import Any
 
 from webha.cloud.decisions import (
@@ -120,15 +122,37 @@ def plan_group_attachments(cloud: Cloud, desired: DesiredCloud) -> list[NeutronR
     ]
 
 
-def blocks_port(cloud: Cloud, desired: DesiredCloud, number: int) -> bool:
-    """Return True if a node has no security group that admits everyone to a TCP port."""
-    admitting = {
-        group.id
-        for group in cloud.groups
-        for rule in group.rules
-        if rule.group is None
-        and rule.protocol in ("tcp", "6", None)
-        and (rule.first or 0) <= number <= (rule.last or number)
-    }
+class Access(IntEnum):
+    """Who may connect to a port from outside."""
+
+    NOBODY = 0
+    SOME = 1
+    EVERYONE = 2
+
+
+def find_access(cloud: Cloud, desired: DesiredCloud, number: int) -> Access:
+    """Return whom the security groups admit to a TCP port, on the node where they admit the fewest."""
+    by_group = {group.id: _find_group_access(group, number) for group in cloud.groups}
+    ports = [port for port in find_cluster_network(cloud, desired).nodes.values() if port.secured]
+    by_port = (
+        max((by_group.get(group, Access.NOBODY) for group in port.groups), default=Access.NOBODY) for port in ports
+    )
+    return min(by_port, default=Access.EVERYONE)
+
+
+def _find_group_access(group: SecurityGroup, number: int) -> Access:
+    def covers(rule: Rule) -> bool:
+        return rule.protocol in ("tcp", "6", None) and (rule.first or 0) <= number <= (rule.last or number)
+
+    if any(rule.group is None and covers(rule) for rule in group.rules):
+        return Access.EVERYONE
+    # A limited rule for all ports is meant for the nodes' own network.
+    return Access.SOME if any(rule.first and covers(rule) for rule in group.limited_rules) else Access.NOBODY
+
+
+def format_rule_command(cloud: Cloud, desired: DesiredCloud, number: int) -> str:
+    """Return the command that opens a TCP port in the group that all nodes share."""
     ports = find_cluster_network(cloud, desired).nodes.values()
-    return any(port.secured and admitting.isdisjoint(port.groups) for port in ports)
+    shared = [group.name for group in cloud.groups if all(group.id in port.groups for port in ports)]
+    name = quote(shared[0]) if len(shared) == 1 else "GROUP"
+    return f"openstack security group rule create {name} --protocol tcp --dst-port {number}"

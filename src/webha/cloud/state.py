@@ -98,13 +98,14 @@ class Rule:
 
 @dataclass(frozen=True)
 class SecurityGroup:
-    """A security group."""
+    """A security group. ``limited_rules`` are those that admit only some addresses."""
 
     id: str
     name: str
     description: str
     tags: frozenset[str]
     rules: frozenset[Rule]
+    limited_rules: frozenset[Rule] = frozenset()
 
 
 @dataclass(frozen=True)
@@ -172,15 +173,13 @@ def _parse_floating_ip(entry: Mapping[str, Any]) -> FloatingIp:
 
 
 def _parse_security_group(entry: Mapping[str, Any]) -> SecurityGroup:
-    """Parse a security group, keeping only its IPv4 ingress rules for any source or for a group."""
-    rules = frozenset(
-        Rule(rule["protocol"], rule["port_range_min"], rule["port_range_max"], rule["remote_group_id"])
-        for rule in entry["security_group_rules"]
-        if rule["direction"] == "ingress"
-        and rule["ethertype"] == "IPv4"
-        and rule["remote_ip_prefix"] in (None, "", "0.0.0.0/0")
-        and not rule.get("remote_address_group_id")
-    )
-    return SecurityGroup(
-        entry["id"], entry["name"], entry.get("description") or "", frozenset(entry.get("tags", ())), rules
-    )
+    """Parse a security group, keeping only its IPv4 ingress rules."""
+    rules: set[Rule] = set()
+    limited_rules: set[Rule] = set()
+    for rule in entry["security_group_rules"]:
+        if rule["direction"] == "ingress" and rule["ethertype"] == "IPv4":
+            is_limited = rule["remote_ip_prefix"] not in (None, "", "0.0.0.0/0") or rule.get("remote_address_group_id")
+            parsed = Rule(rule["protocol"], rule["port_range_min"], rule["port_range_max"], rule["remote_group_id"])
+            (limited_rules if is_limited else rules).add(parsed)
+    description, tags = entry.get("description") or "", frozenset(entry.get("tags", ()))
+    return SecurityGroup(entry["id"], entry["name"], description, tags, frozenset(rules), frozenset(limited_rules))

@@ -9,7 +9,7 @@ from webha.cloud.decisions import DesiredCloud
 from webha.cloud.facts import build_query_command
 from webha.cloud.state import Cloud, parse_project
 from webha.ground.probe import ProbeError
-from webha.ground.problem import Problem, build_problem
+from webha.ground.problem import DEPLOY_HINT, Problem, build_problem
 from webha.run import concurrency, context
 from webha_node.system.hints import TaskHint
 
@@ -22,7 +22,7 @@ class ProjectQuery:
     def __init__(self) -> None:
         data = context.get_settings()
         self._desired = partial(decisions.build_desired_cloud, data, context.load_inventory_nodes())
-        self._public_ports = () if data.web_sources else (80,) if data.https == "off" else (80, 443)
+        self._public_ports = (80,) if data.https == "off" else (80, 443)
         cloud_name = data.openstack_cloud
         query = partial(_query_project, str(cloud_name), self._desired())
         self._answer = concurrency.start_job(query) if cloud_name else None
@@ -43,30 +43,35 @@ def _query_project(cloud_name: str, desired: DesiredCloud) -> Cloud:
         return Cloud(problem=f"cloud {cloud_name!r} gave no answer within {_TIMEOUT_SECONDS} s")
 
 
-def find_cloud_problems(cloud: Cloud, desired: DesiredCloud, public_ports: Iterable[int]) -> Iterator[Problem]:
+def find_cloud_problems(cloud: Cloud, desired: DesiredCloud, public_ports: Iterable[int]) -> list[Problem]:
     if cloud.problem:
-        yield build_problem("cloud-unchecked", f"OpenStack was not checked: {cloud.problem}", "", "")
-        return
+        return [build_problem("cloud-unchecked", f"OpenStack was not checked: {cloud.problem}", "", "")]
     try:
-        texts = [
-            f"the OpenStack port of {node} does not allow {desired.vip}, so a failover to it would lose the site"
-            for node in decisions.list_nodes_without_pair(cloud, desired)
-        ]
-        address = floating_ips.find_associated_address(cloud, desired)
-        if address is None:
-            texts.append(f"no floating IP is associated with {desired.vip}, so visitors do not reach the site")
-        elif desired.floating_ip not in (None, address):
-            texts.append(f"{desired.vip} has the floating IP {address}, and not {desired.floating_ip}")
-        if security_groups.plan_security_group(cloud, desired) or security_groups.plan_group_attachments(
-            cloud, desired
-        ):
-            texts.append(f"the security group {desired.security_group} lacks a rule, or is not on every node's port")
-        closed = [number for number in public_ports if security_groups.blocks_port(cloud, desired, number)]
+        return [*_find_address_problems(cloud, desired), *_find_rule_problems(cloud, desired, public_ports)]
     except ValueError as error:
-        yield build_problem("cloud", str(error), "", "")
-    else:
-        yield from (build_problem("cloud", text, TaskHint("cloud")) for text in texts)
-        for number in closed if desired.security_group is None else ():
-            command = f"openstack security group rule create GROUP --protocol tcp --dst-port {number}"
-            text = f"the nodes' security groups do not admit everyone to TCP port {number}"
-            yield build_problem("cloud", text, command, f"run {command}, or list your visitors in web_sources")
+        return [build_problem("cloud", str(error), "", "")]
+
+
+def _find_address_problems(cloud: Cloud, desired: DesiredCloud) -> Iterator[Problem]:
+    for node in decisions.list_nodes_without_pair(cloud, desired):
+        text = f"the OpenStack port of {node} does not allow {desired.vip}, so a failover to it would lose the site"
+        yield build_problem("cloud", text, TaskHint("cloud"))
+    address = floating_ips.find_associated_address(cloud, desired)
+    if address is None:
+        text = f"no floating IP is associated with {desired.vip}, so visitors do not reach the site"
+        yield build_problem("cloud", text, TaskHint("cloud"))
+    elif desired.floating_ip not in (None, address):  # the site must also learn the new address
+        text = f"{desired.vip} has the floating IP {address}, and not {desired.floating_ip}"
+        yield build_problem("cloud", text, DEPLOY_HINT)
+
+
+def _find_rule_problems(cloud: Cloud, desired: DesiredCloud, public_ports: Iterable[int]) -> Iterator[Problem]:
+    if security_groups.plan_security_group(cloud, desired) or security_groups.plan_group_attachments(cloud, desired):
+        text = f"the security group {desired.security_group} lacks a rule, or is not on every node's port"
+        yield build_problem("cloud", text, TaskHint("cloud"))
+        return
+    for number in public_ports:
+        if security_groups.find_access(cloud, desired, number) is security_groups.Access.NOBODY:
+            command = security_groups.format_rule_command(cloud, desired, number)
+            text = f"the nodes' security groups admit no visitor to TCP port {number}"
+            yield build_problem("cloud", text, command, f"run {command}")

@@ -119,13 +119,19 @@ ALLOCATED = {
 }
 
 
+NAMED = ALLOCATED | {"floating_ip_address": ADDRESS}
+MOVED = floating_ip_on_other_port(OTHER, tags=MANAGED_TAGS)
+
+
 @pytest.mark.parametrize(
-    ("desired", "expected_body"),
-    [(DESIRED, ALLOCATED), (WITH_FLOATING_IP, ALLOCATED | {"floating_ip_address": ADDRESS})],
-    ids=["any", "named"],
-)
-@pytest.mark.parametrize(
-    "existing", [(), (floating_ip_on_other_port(OTHER, tags=MANAGED_TAGS),), (build_floating_ip(OTHER),)]
+    ("desired", "expected_body", "existing"),
+    [
+        (DESIRED, ALLOCATED, ()),
+        (DESIRED, ALLOCATED, (build_floating_ip(OTHER),)),
+        (WITH_FLOATING_IP, NAMED, ()),
+        (WITH_FLOATING_IP, NAMED, (MOVED,)),
+        (WITH_FLOATING_IP, NAMED, (build_floating_ip(OTHER),)),
+    ],
 )
 def test_floating_ip_is_allocated_if_the_openstack_project_has_no_suitable_one(desired, expected_body, existing):
     (request,) = plan_floating_ip(project_with_ips(*existing), desired)
@@ -242,3 +248,8 @@ def test_floating_ip_setup_is_refused_with_the_connection_error_if_openstack_is_
         get_refusal(plan_floating_ip, Cloud(problem="cloud x is not reached"), WITH_FLOATING_IP)
         == "cloud x is not reached"
     )
+
+
+def test_allocated_floating_ip_that_was_moved_to_another_port_is_not_replaced_silently():
+    with pytest.raises(ValueError, match=f"{OTHER} is associated with .* set floating_ip_takeover"):
+        plan_floating_ip(project_with_ips(MOVED), DESIRED)

@@ -19,6 +19,8 @@ def test_missing_pair_detached_floating_ip_and_closed_port_are_reported() -> Non
     floating = FloatingIp("ip", "192.0.2.1", "vip", VIP)
     healthy = replace(build_project(ports=(first, *others, vip_port)), floating=(floating,), groups=(group,))
     assert list_texts(healthy) == []
+    office_only = replace(group, rules=frozenset(), limited_rules=group.rules)
+    assert list_texts(replace(healthy, groups=(office_only,))) == []
     for changes, phrase in (
         ({"ports": (replace(first, pairs=()), *others, vip_port)}, f"nodoha does not allow {VIP}"),
         ({"floating": ()}, "no floating IP is associated"),
