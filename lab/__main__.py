@@ -364,7 +364,7 @@ def _parse_arguments() -> argparse.Namespace:
     subparser.add_argument("name", choices=topology.TOPOLOGIES)
     subparser = subparsers.add_parser("plug", help="boot a node as an instance of the lab's OpenStack, until a reset")
     subparser.add_argument("node", choices=_NODES_BY_NAME, metavar="NODE")
-    subparser.add_argument("port", metavar="PORT", help="the name or ID of a Neutron port")
+    subparser.add_argument("port", metavar="PORT", help="the name or ID of a port in the cloud 'lab'")
     subparser = subparsers.add_parser(
         "reference", help="copy the deployed site to a single stock Debian server, nodoha5"
     )

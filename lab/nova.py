@@ -15,7 +15,7 @@ from lab.layout import CLOUD, Instance
 
 def bind_port(name_or_id: str) -> Instance:
     api = openstack.connect(cloud="lab-admin").network
-    port = api.find_port(name_or_id, ignore_missing=False)
+    port = openstack.connect(cloud="lab").network.find_port(name_or_id, ignore_missing=False)
     api.update_port(port, device_owner="compute:nova", device_id=str(uuid.uuid4()), binding_host_id=CLOUD.name)
     subnet = api.get_subnet(port.fixed_ips[0]["subnet_id"])
     address = f"{port.fixed_ips[0]['ip_address']}/{subnet.cidr.partition('/')[2]}"

@@ -107,7 +107,11 @@ class TestAsInTheManual(Deployment):
         query_neutron(f"[n.delete_security_group_rule(rule) for rule in {rules} if rule.port_range_min == 443]")
         for prefix in ("", without_route):
             assert "does not admit TCP port 443" in project.run(f"{prefix} {step}", code=1)
-        run_shell("openstack security group rule create web --protocol tcp --dst-port 443")
+        command = "openstack security group rule create web --protocol tcp --dst-port 443"
+        assert command in " ".join(project.run("webha status", code=1).split())
+        run_shell(f"{command} --remote-ip 192.0.2.0/24")
+        assert "admit only some addresses" in project.run(f"{step}; webha status")
+        run_shell(command)
 
 
 class TestWithOnlySsh(Deployment):
