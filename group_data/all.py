@@ -479,8 +479,8 @@ corosync_crypto_hash = "sha256"
 corosync_port = 5405
 
 # The fence agent to use for each node, with its parameters. A fence agent is the program that switches off an
-# unresponsive node (docs/fencing.md). If this setting is empty, there is no fencing, as in the how-to, and every
-# run warns about the risk.
+# unresponsive node (docs/fencing.md). If this setting is empty, there is no fencing, as in the how-to, and a
+# deploy's summary warns about the risk.
 fencing = {}
 
 # The nodes that fence themselves with a watchdog (diskless SBD). Example: ["web1", "web2", "web3"]. If such a node

@@ -303,8 +303,8 @@ class ServiceSettings:
     corosync_port: Annotated[types.Port, Setting("cluster firewall vip network")] = 5405
 
     # The fence agent to use for each node, with its parameters. A fence agent is the program that switches off an
-    # unresponsive node (docs/fencing.md). If this setting is empty, there is no fencing, as in the how-to, and every
-    # run warns about the risk.
+    # unresponsive node (docs/fencing.md). If this setting is empty, there is no fencing, as in the how-to, and a
+    # deploy's summary warns about the risk.
     fencing: Annotated[
         types.FenceDevices,
         Setting(
