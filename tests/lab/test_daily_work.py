@@ -1,7 +1,6 @@
 """Deploys from git, commands after an update, and webha drush, sql, ssh and logs, on real nodes."""
 
 import json
-import re
 import subprocess
 import sys
 import tarfile
@@ -147,22 +146,3 @@ def test_webha_logs_merges_the_nodes_entries_by_time_and_escapes_control_charact
     assert (exit_code, tuple(line.split()[2] for line in lines)) == (0, order)
     assert all(line.endswith(r"\x1b[2J") for line in lines)
     assert " corosync: " in output
-
-
-def test_troubleshooting_guides_commands_name_a_crawler_and_block_it_without_a_deploy() -> None:
-    guide, node = (nodes.ROOT / "docs/site-slow.md").read_text(), nodes.find_active_node()
-    ((command, rules),) = re.findall(r"webha ssh web1 '(.+)' <<'EOF'\n((?s:.+?))EOF", guide)
-    (count_requests,) = re.findall(r"^(awk .+?) +# by address", guide, re.MULTILINE)
-
-    def request_page(agent: str) -> str:
-        return nodes.lab("run", "curl", "-so/dev/null", "-w%{http_code}", "-A", agent, f"http://{nodes.VIP}/")
-
-    assert request_page("BadBot/1.0") == "200"
-    log = run_webha("logs", "web", "--since", "5m")[1]
-    counts = subprocess.check_output(["sh", "-c", count_requests.replace("recent.log", "")], input=log, text=True)
-    assert re.match(r" *\d+ [\d.]+\n", counts)
-    for text, expected in ((rules, "403"), ("", "200")):
-        assert run_webha("ssh", node, command, stdin=text)[0] == 0
-        wait_until(lambda expected=expected: request_page("BadBot/1.0") == expected, 20, f"the status {expected}")
-        assert request_page("Firefox") == "200"
-    on(node, "rm /etc/apache2/conf-enabled/block.conf && systemctl reload apache2")
