@@ -258,8 +258,8 @@ galera_tls = True
 # which blocks the node that sends the copy.
 wsrep_sst_method = "mariabackup"
 
-# True: every node keeps binary logs, so that you can restore the database to a given second (docs/backup.md). Each
-# commit then needs one more disk write. The logs also take disk space, because they hold every change for the
+# True: every node keeps binary logs, so that you can restore the database to a given second (docs/restore.md).
+# Each commit then needs one more disk write. The logs also take disk space, because they hold every change for the
 # number of days in galera_binlog_days.
 galera_binlog = False
 
@@ -632,7 +632,7 @@ site_after_commands = []
 # update runs site_database_commands or the application's own schema migrations. False is quicker on a large site.
 site_update_dump = True
 
-# List the pages that must still work after an update. Example: ["/checkout/"]. The front page, the login page and
+# List the pages that must still work after an update. Example: ["/shop/"]. The front page, the login page and
 # a few pages that these link to are always checked too. If an update breaks a page, the update is rolled back.
 site_check_paths = []
 

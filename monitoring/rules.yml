@@ -84,7 +84,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.host }}: writes wait for a slow node in {{ $value | humanizePercentage }} of the time."
-          manual: docs/performance.md
+          manual: docs/site-slow.md
 
       - alert: WebhaDatabaseConnections
         expr: mysql_global_status_threads_connected{job="webha"} / mysql_global_variables_max_connections{job="webha"} > 0.9
@@ -92,7 +92,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.host }}: {{ $value | humanizePercentage }} of MariaDB's connections are in use."
-          manual: docs/performance.md
+          manual: docs/site-slow.md
 
       - alert: WebhaApacheBusy
         expr: apache_workers{job="webha", state="idle"} == 0
@@ -100,7 +100,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.host }}: all of Apache's workers are busy, so visitors wait."
-          manual: docs/performance.md
+          manual: docs/site-slow.md
 
       - alert: WebhaResourceFailed
         expr: max by (cluster, resource) (ha_cluster_pacemaker_resources{job="webha", status=~"failed|blocked"}) == 1
@@ -148,7 +148,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.host }}: {{ $value | humanizePercentage }} of the memory are left. When none is, the kernel ends a process."
-          manual: docs/performance.md
+          manual: docs/site-slow.md
 
       - alert: WebhaRestorePointOld # backup_max_age, as group_data/all.py has it by default
         expr: time() - max by (cluster) (webha_restore_point_timestamp_seconds) > 48 * 3600

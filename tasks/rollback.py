@@ -1,6 +1,7 @@
 """Roll the site's code back to an earlier release.
 
-If the update changed the database, the database is rolled back too.
+If the update ran the site's database commands, or migrations of Drupal or WordPress's core, the database is rolled back
+too. A WordPress plugin's own migrations are not.
 
 Options:
     --data site=NAME          the site; needed with several live sites

@@ -28,7 +28,7 @@ from webha_node.site.webroot import get_document_root
 from webha_node.web.apache import CACHE_BYPASS_COOKIE
 
 FOLDER = "/run/webha-crowd"
-IDLE_MB = 850  # of a VM, with its kernel (docs/performance.md)
+IDLE_MB = 850  # of a VM, with its kernel
 CACHED_PORT, UNCACHED_PORT, PREFORK_PORT = 8090, 8091, 8092
 # The output changes if Apache or PHP-FPM restarts, or if the kernel kills any process for lack of memory.
 _INCIDENTS = "cat /run/apache2/apache2.pid /run/php/*.pid; grep oom_kill /proc/vmstat"

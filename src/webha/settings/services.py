@@ -49,8 +49,8 @@ class ServiceSettings:
     # which blocks the node that sends the copy.
     wsrep_sst_method: Annotated[Literal["mariabackup", "rsync"], Setting("galera packages")] = "mariabackup"
 
-    # True: every node keeps binary logs, so that you can restore the database to a given second (docs/backup.md). Each
-    # commit then needs one more disk write. The logs also take disk space, because they hold every change for the
+    # True: every node keeps binary logs, so that you can restore the database to a given second (docs/restore.md).
+    # Each commit then needs one more disk write. The logs also take disk space, because they hold every change for the
     # number of days in galera_binlog_days.
     galera_binlog: Annotated[bool, Setting("galera backups watch programs", risk=Risk.BACKUPS)] = False
 

@@ -107,7 +107,7 @@ class SiteSettings:
     # update runs site_database_commands or the application's own schema migrations. False is quicker on a large site.
     site_update_dump: Annotated[bool, Setting("drupal", Trait.INHERITED)] = True
 
-    # List the pages that must still work after an update. Example: ["/checkout/"]. The front page, the login page and
+    # List the pages that must still work after an update. Example: ["/shop/"]. The front page, the login page and
     # a few pages that these link to are always checked too. If an update breaks a page, the update is rolled back.
     site_check_paths: Annotated[Sequence[types.UrlPath], Setting("apache drupal", Trait.INHERITED | Trait.SOURCE)] = []
 

@@ -303,7 +303,7 @@ PrefixLength = Annotated[
 ]
 Subfolder = Annotated[str, accept_text(r"(?!(.*/)?\.\.(/|$))[^/\x00-\x1f][^\x00-\x1f]*", "a relative path without ..")]
 Language = Annotated[str, accept_text(r"[a-z]{2,3}([_-][A-Za-z0-9]+)*", "a language's code such as es or es_ES")]
-UrlPath = Annotated[str, accept_text(r"/[^\s\x00-\x1f]*", "a path that begins with /, such as /checkout/")]
+UrlPath = Annotated[str, accept_text(r"/[^\s\x00-\x1f]*", "a path that begins with /, such as /shop/")]
 PathPattern = Annotated[str, accept_text(r'[^"\\\x00-\x1f]+', "a path below the web root, such as downloads/*.zip")]
 ProfileName = Annotated[str, accept_text(r"[a-z][a-z0-9_]*", "a profile's name")]
 ProviderOptions = Annotated[Mapping[str, str | float], accept_mapping(_PROVIDER_VALUE_VALIDATOR)]

@@ -18,9 +18,9 @@ FOREIGN_TABLES_MESSAGE = (
 )
 
 LOST_TABLES_MESSAGE = (
-    "the volume has a site (release, settings), but its database (site_database_name) is empty or missing: import "
-    "its dump; or, also if it was never installed, repeat with --data confirm={} to install a new site beside the "
-    "old uploads"
+    "the volume has a site (release, settings), but its database (site_database_name) is empty or missing: restore "
+    "it (docs/restore.md), or import its dump; or, also if it was never installed, repeat with --data confirm={} to "
+    "install a new site beside the old uploads"
 )
 
 

@@ -25,7 +25,7 @@ from .table import (
 from .table_nodes import Fault
 from .test_outcomes import COMMAND_BY_NAME, assert_ending, get_refusal_code
 
-# From the tables in docs/team.md.
+# From the list in docs/team.md.
 EMERGENCY_COMMANDS = (
     "status",
     "backup",

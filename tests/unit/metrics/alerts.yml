@@ -146,7 +146,7 @@ tests:
           - exp_labels: {severity: warning, job: webha, cluster: c, host: a}
             exp_annotations:
               summary: "a: writes wait for a slow node in 50% of the time."
-              manual: docs/performance.md
+              manual: docs/site-slow.md
 
   - name: the exporters cannot query MariaDB and Apache
     interval: 1m
