@@ -21,7 +21,7 @@ Options:
 from functools import partial
 
 from webha.deployment import run as deployment
-from webha.patch.plan import download_updates, plan_patch, select_sites
+from webha.patch.plan import download_updates, plan_patch, require_live_site, select_sites
 from webha.patch.selection import Selection
 from webha.replace.absence import tolerate_absent_nodes
 from webha.run import context
@@ -37,6 +37,7 @@ if context.is_cluster_node():
     sites = context.call_or_abort(select_sites, live, options.get("staging"))
     selection = context.call_or_abort(Selection.parse, options)
 
+    require_live_site(live.site)
     preflight.require_same_application(live)
     edits.require_no_edits(sites[0])
 

@@ -14,6 +14,7 @@ from io import StringIO
 from pathlib import Path
 from textwrap import dedent
 
+from webha.settings.tables import SITE_KEYS
 from webha.settings.topics import COMMON_SETTINGS, INTERNAL_SETTINGS, LISTED_SETTINGS
 
 ROOT = Path(__file__).parents[1]
@@ -183,6 +184,8 @@ def render_reference_page(source: str) -> str:
             parts += render_section(f"### {section.title[0].upper()}{section.title[1:]}", others, section.text)
     internals = [by_key[key] for key in INTERNAL_SETTINGS]
     parts += render_section("## Internals", internals, "These defaults suit nearly every cluster")
+    site_keys = ", ".join(f"`{key}`" for key in sorted(SITE_KEYS))
+    parts.append(f"## Settings of a further site\n\nAn entry of `further_sites` may have these: {site_keys}.\n")
     return "\n".join(parts)
 
 

@@ -8,10 +8,11 @@ from pathlib import Path
 
 import pytest
 
-from tests.lab.nodes import VIP, converge, erase_site, find_active_node, lab, on, pyinfra
+from tests.lab.nodes import DOCROOT, VIP, converge, erase_site, find_active_node, lab, on, pyinfra
 from tests.lab.publisher import REDIRECTING_PLUGIN, URL, publish_plugin, run_publisher
 from tests.lab.test_wordpress import APP, run_site_steps
 from webha.patch.packages import hash_files
+from webha_node.site.mode import MODE_FILE, QUIET_AS_COPY
 from webha_node.site.webroot import get_document_root
 from webha_node.web.apache import CACHE_BYPASS_COOKIE
 
@@ -67,3 +68,11 @@ def test_plugin_is_added_and_updated_once_and_a_version_that_breaks_a_page_is_un
     run = run_patch(source, "only=shop")
     assert (run.code, "changes to carts" in run.text) == (1, True), run.text
     assert (fetch_checkout(), hash_files(source)) == ("2.0", files)
+
+
+def test_site_that_is_quiet_as_a_copy_is_told_to_go_live_first(source):
+    on(find_active_node(), f'sed -i \'s/"quiet": ""/"quiet": "{QUIET_AS_COPY}"/\' {DOCROOT}/{MODE_FILE}')
+    run = run_patch(source, "skip=shop")
+    assert (run.code != 0, "once the original has stopped, run tasks/live.py" in run.text) == (True, True), run.text
+    converge("tasks/live.py", *APP)
+    assert run_patch(source, "skip=shop").code == 0

@@ -36,7 +36,7 @@ else:
 
 SDK_MISSING_MESSAGE = (
     "openstacksdk is not installed on this machine, and the OpenStack step needs it: "
-    "pip install 'openstacksdk>=4.27,<5'"
+    "pip install 'openstacksdk>=4.27,<5' (for pipx and uv, see docs/openstack.md)"
 )
 PASSWORD_MISSING_MESSAGE = (
     "cloud {!r} has no password in clouds.yaml (the dashboard gives the file without one): add it there, below auth, "

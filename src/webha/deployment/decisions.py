@@ -2,6 +2,7 @@
 
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass, replace
+from pathlib import PurePosixPath
 
 from webha.deployment import scopes
 from webha.deployment import values as flat
@@ -48,6 +49,19 @@ class Comparison:
         text = f"{path}: {old} -> {new}"
         author = self.find_replacement(path)
         return f"{text} (this undoes a change by {author})" if author else text
+
+    def describe_moved_mount_point(self) -> str:
+        """Explain why a deployed cluster must keep its mount point, or return an empty string if it does."""
+        old, new = (
+            PurePosixPath(str(values.get("site_mount_point", Settings.site_mount_point)))
+            for values in (self.record.values, self.folder)
+        )
+        if old == new:
+            return ""
+        return (
+            f"site_mount_point is {new}, but this cluster's sites are at {old}, and a deploy cannot move them: "
+            f'set site_mount_point = "{old}"'
+        )
 
     def find_risks(self) -> dict[str, str]:
         """Return the harm that each outdated value of the folder would do, by the name that confirms it."""

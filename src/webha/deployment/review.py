@@ -27,6 +27,8 @@ def list_confirmed_names() -> list[str]:
 
 def review_deploy(comparison: Comparison) -> list[str]:
     """Show the settings that a deploy changes, and return their paths. Refuse to undo a change that matters."""
+    if problem := comparison.describe_moved_mount_point():
+        refuse_run(problem)
     paths = comparison.list_deploy_changes()
     steps = dict.fromkeys(scopes.list_requested_steps(arguments.get_deploy_files()), True)
     lines = [_describe_step_change(comparison, path, steps) for path in paths if comparison.is_affected(path, steps)]

@@ -23,11 +23,14 @@ from webha.patch.sources import FolderSource, GitSource, NewSource, build_compos
 from webha.patch.tree import SourceTree
 from webha.run import fact_cache, survey
 from webha.run.outcome import fail_after_run
+from webha.run.refusal import refuse_run
 from webha.run.remote import CommandError, NodeRefusedError, NodeRunner
 from webha.run.summary import add_final_note
+from webha.settings.configured_site import ConfiguredSite
 from webha.settings.schema import Settings
 from webha.site.deploy_plan import read_running_version, require_runnable_code
 from webha.site.facts import SiteReleases
+from webha.site.modes import SiteMode
 from webha.site.release_decisions import NO_ACTIVE_NODE_MESSAGE
 from webha.site.source import own_code, wp_content
 from webha.site.source.git import lock_until_exit
@@ -71,6 +74,13 @@ def select_sites(data: Settings, staging: object) -> list[Settings]:
     if str(staging) not in copies:
         raise ValueError(f"{staging} is not a staging site of {site.name}, which has {', '.join(copies) or 'none'}")
     return [copies[str(staging)], data]
+
+
+def require_live_site(site: ConfiguredSite) -> None:
+    """Stop the run if the site has been quiet since its first import or restore."""
+    if any(mode and mode.quiet for mode in survey.query_all_nodes(SiteMode(), root=site.root).values()):
+        command = TaskHint("live", site=site.label)
+        refuse_run(f"a quiet site cannot reach the publishers: once the original has stopped, run {command}")
 
 
 def plan_patch(data: Settings, collect: Callable[[str, FolderSource, PendingPatch], None]) -> PatchPlan | None:

@@ -51,6 +51,12 @@ def test_changes_are_shown_with_the_names_in_the_manual_and_confirmed_with_eithe
         assert review.list_confirmed_names() == list(comparison.find_risks())
 
 
+def test_deploy_refuses_another_mount_point_but_not_another_spelling_of_it():
+    with pytest.raises(PyinfraError, match='set site_mount_point = "/var/www/html/drupal"'):
+        review.review_deploy(compare({"site_mount_point": "/srv/www"}, (LAPTOP, {})))
+    assert compare({"site_mount_point": "/var/www/html/drupal/"}, (LAPTOP, {})).describe_moved_mount_point() == ""
+
+
 def test_colleague_who_has_removed_a_node_of_the_first_deploy_is_told_the_command_for_that():
     comparison = compare({}, (CI, {}))
     folder = {path: value for path, value in comparison.folder.items() if "/nodoha2/" not in path}

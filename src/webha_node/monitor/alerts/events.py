@@ -68,7 +68,7 @@ OTHER_DELAY_SECONDS = {
     "unit-failed": (120.0, 600.0),
     "galera-donor": (HOUR_SECONDS, HOUR_SECONDS),
     "gluster-heal": (1800.0, 1800.0),  # counted only while the cluster is otherwise healthy
-    "node-slow": (10.0, 10.0),  # webha-ready has already watched it for a minute
+    "node-slow": (10.0, 10.0),  # webha-ready has already confirmed it
     "node-silent": (300.0, 900.0),
     "address-restless": (25.0, 25.0),
     "address-shared": (45.0, 120.0),  # two checks, because one may see the address while it moves
