@@ -320,6 +320,23 @@ def test_undeleted_posts_fit_into_a_site_that_has_changed_meanwhile(cluster: Clu
     assert json.loads(state) == ["old", "new", "draft", 0, True, True, True, True, "Press/Local/", ["red"]]
 
 
+def test_undeleted_page_gets_back_the_subpages_that_nobody_has_moved(cluster: Cluster) -> None:
+    created = run_wordpress(
+        "main",
+        """$add = fn ($parent) => wp_insert_post(['post_title' => 'Page', 'post_status' => 'publish',
+            'post_type' => 'page', 'post_parent' => $parent]);
+        echo implode(' ', [$top = $add(0), $page = $add($top), $add($page), $add($page), $add(0)]);""",
+    )
+    top, page, left, moved, other = created.split()
+    cluster.start_again()
+    run_wordpress("main", f"wp_delete_post({page}, true); wp_update_post(['ID' => {moved}, 'post_parent' => {other}]);")
+    cluster.run("undelete", "test", "main", "--post", page)
+    parents = run_wordpress(
+        "main", f"echo implode(' ', array_map('wp_get_post_parent_id', [{page}, {left}, {moved}]));"
+    )
+    assert parents.split() == [top, page, other]
+
+
 def test_wordpress_itself_is_updated_in_wp_admin_and_promoted(
     cluster: Cluster, published: Path, tmp_path: Path
 ) -> None:
