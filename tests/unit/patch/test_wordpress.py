@@ -52,6 +52,21 @@ def test_core_plugins_themes_and_translations_are_updated(site):
     assert (outcome.notes, outcome.failure) == ("", "")
 
 
+def test_updates_are_found_although_cron_records_its_own_check_meanwhile(site):
+    site.offer_plugin("forms")
+    site.add_code(
+        "cron",
+        """add_action('set_site_transient_update_core', function () {
+            $themes = array_map(fn ($theme) => $theme->get('Version'), wp_get_themes());
+            foreach (['plugins' => array_map(fn ($plugin) => $plugin['Version'], get_plugins()), 'themes' => $themes]
+                as $kind => $checked) {
+                set_site_transient("update_$kind", (object) ['last_checked' => time(), 'checked' => $checked]);
+            }
+        });""",
+    )
+    assert site.plan_patch().applied == ["forms 2.0"]
+
+
 def test_update_that_needs_a_newer_wordpress_is_reported(site):
     site.offer_plugin("forms", NEEDS_NEW_CORE)
     assert site.check().notices == (Notice("forms", "1.0", "2.0"),)
