@@ -35,9 +35,12 @@ class AlertRecipients:
     def __init__(self, file: Path, namespace: str = HUB_NAMESPACE, address: str = GATEWAY) -> None:
         self.file = file
         in_namespace = ("nsenter", f"--net=/run/netns/{namespace}")
-        self.process = subprocess.Popen(
-            [*in_namespace, sys.executable, "-m", "tests.receivers", address, file], cwd=ROOT
-        )
+        self.command = (*in_namespace, sys.executable, "-m", "tests.receivers", address, file)
+        self.process = subprocess.Popen(self.command, cwd=ROOT)
+
+    def restart(self) -> None:
+        self.leave()
+        self.process = subprocess.Popen(self.command, cwd=ROOT)
 
     def got(self, channel: str, since: float = 0.0) -> list[dict[str, Any]]:
         lines = self.file.read_text().splitlines() if self.file.exists() else []

@@ -102,15 +102,21 @@ def test_repeated_import_brings_new_files_in_a_plugins_own_folder(cluster: Clust
 
 
 @pytest.mark.long
-def test_rehearsed_rebuild_is_quiet_and_a_real_one_does_not_take_its_point(cluster: ClusterFolder) -> None:
+def test_rehearsed_rebuild_is_quiet_and_a_real_one_does_not_take_its_point(
+    cluster: ClusterFolder, recipients: AlertRecipients
+) -> None:
+    def replace_nodes() -> None:
+        nodes.boot_packaged_nodes(lifecycle.get_running_suite() or "")
+        recipients.restart()  # the lab's network may be new
+
     nodes.on("nodoha", f"rm -rf {TARGET}; mkdir {TARGET}")
     run(cluster, "deploy", *TARGET_OPTIONS)
     run(cluster, "backup", *TARGET_OPTIONS)
-    nodes.boot_packaged_nodes(lifecycle.get_running_suite() or "")
+    replace_nodes()
     run(cluster, "restore", *TARGET_OPTIONS)
     nodes.on("nodoha", "mariadb drupal -e 'UPDATE orders SET id = 8'")
     run(cluster, "backup", *TARGET_OPTIONS)
     assert is_quiet()
-    nodes.boot_packaged_nodes(lifecycle.get_running_suite() or "")
+    replace_nodes()
     run(cluster, "restore", "--live", *TARGET_OPTIONS)
     assert (read_order(), is_quiet()) == ("7", False)
