@@ -17,7 +17,7 @@ from pathlib import Path
 import pytest
 
 from lab import access, network
-from lab.layout import GATEWAY
+from lab.layout import GATEWAY, NODES
 from tests import publishers
 from tests.faults.cluster_folder import ClusterFolder
 from tests.lab import nodes
@@ -105,7 +105,7 @@ def cluster(published: Path, tmp_path_factory: pytest.TempPathFactory) -> Cluste
         run_site_steps()
         source = tmp_path_factory.mktemp("source")
         pack = find_code_files("main", "-print0 | tar --null --hard-dereference -T - -c")
-        packed = subprocess.run(access.build_ssh_command("nodoha", pack), capture_output=True, check=True).stdout
+        packed = subprocess.run(access.build_ssh_command(NODES[0], pack), capture_output=True, check=True).stdout
         subprocess.run(["tar", "-xC", source], input=packed, check=True)
         settings = (f"site_source={source}", f"further_sites={json.dumps({'test': STAGING})}", "update_checks=False")
         cluster = Cluster(source, *APP, *(f"--data={setting}" for setting in settings))
