@@ -1,7 +1,7 @@
 """Code is changed in a staging site's wp-admin and promoted, and deleted posts come back through that site.
 
 ``WEBHA_LAB_FOLDER`` may name the folder of a running cluster. Its first site must be WordPress from a folder, with the
-editable staging site "test". The tests change that source.
+editable staging site "test". The tests change that source. Otherwise ``WEBHA_WP_CLI`` must name wp-cli's phar file.
 """
 
 import json
@@ -12,6 +12,7 @@ import subprocess
 import sys
 import tarfile
 from collections.abc import Iterator
+from hashlib import sha256
 from pathlib import Path
 
 import pytest
@@ -33,6 +34,8 @@ from webha_node.system.sites import get_site_root
 
 pytestmark = [needs_chromium, pytest.mark.long, pytest.mark.very_long]
 pytestmark += [] if FOLDER else [pytest.mark.needs("cluster"), pytest.mark.spoils]
+WP_CLI = os.environ.get("WEBHA_WP_CLI", "")
+pytestmark += [pytest.mark.skipif(not (FOLDER or WP_CLI), reason="needs wp-cli's phar file in WEBHA_WP_CLI")]
 STAGING = {"staging_of": "main", "server_name": HOSTS["test"], "staging_editable": True}
 ROOTS = {name: get_site_root(nodes.DOCROOT, name) for name in ("main", "test")}
 PLUGINS = "wp-content/plugins"
@@ -108,7 +111,8 @@ def cluster(published: Path, tmp_path_factory: pytest.TempPathFactory) -> Cluste
         packed = subprocess.run(access.build_ssh_command(NODES[0], pack), capture_output=True, check=True).stdout
         subprocess.run(["tar", "-xC", source], input=packed, check=True)
         settings = (f"site_source={source}", f"further_sites={json.dumps({'test': STAGING})}", "update_checks=False")
-        cluster = Cluster(source, *APP, *(f"--data={setting}" for setting in settings))
+        wp_cli = (f"wp_cli_phar={WP_CLI}", f"wp_cli_checksum=sha256:{sha256(Path(WP_CLI).read_bytes()).hexdigest()}")
+        cluster = Cluster(source, *APP, *(f"--data={setting}" for setting in (*settings, *wp_cli)))
         cluster.run("deploy")
     # The site may reach the stand-in only because its address is that of wordpress.org.
     nodes.everywhere(f"echo {GATEWAY} api.wordpress.org >> /etc/hosts; systemctl start webha-staging@test")
