@@ -26,8 +26,9 @@ from tests.lab.browser import needs_chromium
 from tests.lab.hosted_sites import HOSTS, read_status, run_php
 from tests.lab.publisher import REDIRECTING_PLUGIN, URL, publish_plugin, run_publisher
 from tests.lab.test_power_cuts import FOLDER
-from tests.lab.test_wordpress import APP, run_site_steps
+from tests.lab.test_wordpress import run_site_steps
 from webha.patch.packages import hash_files
+from webha.settings.folder import create_project_folder
 from webha_node.site import layout
 from webha_node.site.webroot import get_document_root
 from webha_node.system.sites import get_site_root
@@ -45,12 +46,12 @@ PIXEL = "iVBORw0KGgoAAAANSUhEUgAAAAEAAAABCAYAAAAfFcSJAAAADUlEQVR42mNk+M9QDwADhgG
 class Cluster:
     """The live site, its editable staging site, and the live site's source."""
 
-    def __init__(self, source: Path, *options: str) -> None:
-        checkout = Path(os.environ.get("WEBHA_LAB_CHECKOUT", nodes.ROOT))
-        self.folder, self.source, self.options = ClusterFolder(Path(FOLDER or nodes.ROOT), checkout), source, options
+    def __init__(self, folder: Path) -> None:
+        self.folder = ClusterFolder(folder, Path(os.environ.get("WEBHA_LAB_CHECKOUT", nodes.ROOT)))
+        self.source = Path(self.folder.settings["site_source"])
 
     def run(self, *arguments: str, code: int = 0) -> str:
-        command = self.folder.start(*arguments, *self.options, "--data", f"wordpress_downloads={URL}")
+        command = self.folder.start(*arguments, "--data", f"wordpress_downloads={URL}")
         assert command.finish() == code, command.output[-3000:]
         return command.output
 
@@ -93,6 +94,24 @@ def write_plugin_zip(folder: Path, name: str, version: str, code: str = "", **fi
     return publishers.write_zip(folder / f"{name}-{version}.zip", publishers.build_plugin(name, version, code) | extra)
 
 
+def create_folder(folder: Path, source: Path) -> Path:
+    """Copy the checkout's cluster folder, and add the staging site to its settings."""
+    create_project_folder(folder)
+    shutil.copy(nodes.ROOT / "inventory.py", folder)
+    shutil.copytree(nodes.ROOT / "secrets", folder / "secrets")
+    settings = {
+        "app": "wordpress",
+        "site_source": str(source),
+        "further_sites": {"test": STAGING},
+        "update_checks": False,
+        "wp_cli_phar": WP_CLI,
+        "wp_cli_checksum": f"sha256:{sha256(Path(WP_CLI).read_bytes()).hexdigest()}",
+    }
+    assignments = "".join(f"{key} = {value!r}\n" for key, value in settings.items())
+    (folder / "group_data/all.py").write_text((nodes.ROOT / "group_data/all.py").read_text() + assignments)
+    return folder
+
+
 @pytest.fixture(scope="module")
 def published() -> Iterator[Path]:
     with run_publisher() as folder:
@@ -102,7 +121,7 @@ def published() -> Iterator[Path]:
 @pytest.fixture(scope="module")
 def cluster(published: Path, tmp_path_factory: pytest.TempPathFactory) -> Cluster:  # noqa: ARG001 (needed before)
     if FOLDER:
-        cluster = Cluster(Path(ClusterFolder(Path(FOLDER)).settings["site_source"]))
+        cluster = Cluster(Path(FOLDER))
     else:
         nodes.erase_site()
         run_site_steps()
@@ -110,9 +129,7 @@ def cluster(published: Path, tmp_path_factory: pytest.TempPathFactory) -> Cluste
         pack = find_code_files("main", "-print0 | tar --null --hard-dereference -T - -c")
         packed = subprocess.run(access.build_ssh_command(NODES[0], pack), capture_output=True, check=True).stdout
         subprocess.run(["tar", "-xC", source], input=packed, check=True)
-        settings = (f"site_source={source}", f"further_sites={json.dumps({'test': STAGING})}", "update_checks=False")
-        wp_cli = (f"wp_cli_phar={WP_CLI}", f"wp_cli_checksum=sha256:{sha256(Path(WP_CLI).read_bytes()).hexdigest()}")
-        cluster = Cluster(source, *APP, *(f"--data={setting}" for setting in (*settings, *wp_cli)))
+        cluster = Cluster(create_folder(tmp_path_factory.mktemp("cluster"), source))
         cluster.run("deploy")
     # The site may reach the stand-in only because its address is that of wordpress.org.
     nodes.everywhere(f"echo {GATEWAY} api.wordpress.org >> /etc/hosts; systemctl start webha-staging@test")
