@@ -75,7 +75,8 @@ class Cluster:
 
 
 def run_wordpress(site: str, code: str) -> str:
-    load = "require dirname(realpath($_SERVER['DOCUMENT_ROOT'] . '/index.php')) . '/wp-load.php';"
+    # A save on the staging site leaves PHP's cached paths alone, because its own pages run in the working copy.
+    load = "clearstatcache(true); require dirname(realpath($_SERVER['DOCUMENT_ROOT'] . '/index.php')) . '/wp-load.php';"
     return run_php(site, f"{load} require_once ABSPATH . 'wp-admin/includes/admin.php'; {code}")
 
 
@@ -372,3 +373,4 @@ def test_wordpress_itself_is_updated_in_wp_admin_and_promoted(
     assert "→ 99.1 (as on wordpress.org)" in cluster.run("promote", "test", "main")
     for site in ROOTS:
         assert run_wordpress(site, "echo $wp_version, ' ', get_option('db_version');") == f"99.1 {schema}"
+    assert "WordPress 99.1" in cluster.use_wp_admin("view=index.php")
