@@ -267,6 +267,7 @@ def test_deleted_page_and_its_image_come_back_from_a_restore_point(cluster: Clus
         $image = wp_insert_attachment(['post_title' => 'Logo', 'post_mime_type' => 'image/png'], $file['file']);
         $page = wp_insert_post(['post_title' => 'Prices', 'post_status' => 'publish', 'tags_input' => ['offers'],
             'meta_input' => ['_thumbnail_id' => $image, 'links' => ['//{host}/a']]]);
+        delete_post_meta($page, '_pingme'); delete_post_meta($page, '_encloseme'); // as cron would do at any time
         wp_insert_comment(['comment_post_ID' => $page, 'comment_content' => "It's 5 €"]);
         echo "$page $image";""",
     )
