@@ -10,8 +10,8 @@ from functools import cache
 
 from lab.layout import NODES, SPARES, LabError, Node, has_kvm
 
-# On the reference machine, Debian 12's Python runs this many loop iterations per CPU in a quarter of a second.
-_BENCHMARK_ITERATIONS = 3_000_000
+# On the reference machine, Python 3.15 runs this many loop iterations per CPU in a quarter of a second.
+_BENCHMARK_ITERATIONS = 5_000_000
 _REFERENCE_SECONDS = 0.25
 _CPU_STARVED_FACTOR = 2.0
 # Slowdown of a VM node compared with a container. A VM boots its own kernel and may be emulated.

@@ -1,29 +1,28 @@
 """The implementation of script/test.
 
-The unit tests run in parallel with the lab tests. The core lab tests run first. The rest take turns from run to run
-(tests/lab/rotation.py). Tests that were skipped for lack of time or of a lab are listed at the end.
+The unit tests run first, then the core lab tests. The rest take turns from run to run (tests/lab/rotation.py). The
+parts do not overlap, because tests that time a daemon fail when they compete for two cores. Tests that were skipped for
+lack of time or of a lab are listed at the end.
 """
 
 import json
 import os
-import signal
 import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Iterator, Mapping
-from contextlib import contextmanager
+from collections.abc import Mapping
 from pathlib import Path
 
-from lab.patience import get_timeout_factor, is_cpu_starved, measure_slowdown
+from lab.patience import get_timeout_factor, measure_slowdown
 from tests import history
 from tests.failures import summarize_failures
 from tests.lab import rotation
 from tests.without_lab import BIN, run_all_checks, run_fast_checks
 
 ROOT = Path(__file__).parents[1]
-# Only core tests may end after this many minutes, on a normal and on a CPU-starved machine. .ci/run is killed at 90.
-MINUTES, STARVED_MINUTES = 30, 55
+# A lab module starts only if it is likely to end within this many minutes of the run's start. .ci/run is killed at 90.
+MINUTES, CORE_MINUTES = 30, 60
 # Bookworm runs on hardened machines, and trixie on the plain image.
 BOOKWORM, TRIXIE = ("--suite=bookworm", "--variant=hardened"), ("--suite=trixie",)
 LAB_SELF_TESTS = ("tests/lab/test_lab.py", "tests/lab/test_lab_saves.py", "tests/lab/test_lab_variants.py")
@@ -66,15 +65,11 @@ def run_suite(*, run_all: bool) -> int:
     os.environ["WEBHA_PATIENCE"] = str(get_timeout_factor())  # measured now, before the tests add load
     print(speed, flush=True)
     begin = time.monotonic()
-    with tempfile.TemporaryDirectory() as folder, start_background_checks(Path(folder) / "unit") as unit:
+    with tempfile.TemporaryDirectory() as folder:
         skipped_file = Path(folder) / "left"
         skipped_file.write_text("[]")
-        end = begin + (STARVED_MINUTES if is_cpu_starved() else MINUTES) * 60
-        if is_cpu_starved():
-            unit.process.wait()
-        codes = run_lab_tests(run_all=run_all, skipped_file=skipped_file, end=end)
+        codes = [run_all_checks(), *run_lab_tests(run_all=run_all, skipped_file=skipped_file, begin=begin)]
         postponed = json.loads(skipped_file.read_text())
-        codes.append(unit())
         failures = summarize_failures(sorted(Path(folder).glob("*.xml")))
     release = os.environ.get("WEBHA_DRUPAL_ARCHIVE", "the default releases from drupal.org")
     print(
@@ -98,33 +93,24 @@ def print_omitted_tests(postponed: list[str]) -> None:
     """Name the lab tests that a run with a time limit has left out."""
     if postponed:
         print(f"not run (script/test --rotate): {len(postponed)} tests, in {rotation.summarize_tests(postponed)}")
-    if is_cpu_starved():
-        print("left out on a machine this slow: the first run step by step, with its full disk; deploy.py ran instead")
     print("not run: the rest of the sequence test's pairs (WEBHA_SEQUENCE_SEED=1), and script/bench sequence")
-    print(f"not run: the tests marked {get_slow_marker()} (script/test --all)")
+    print("not run: the tests marked very_long (script/test --all)")
 
 
-def get_slow_marker() -> str:
-    """Return the marker of the tests that could take a run past CI's time limit."""
-    return "long" if is_cpu_starved() else "very_long"
+def run_lab_tests(*, run_all: bool, skipped_file: Path, begin: float) -> list[int]:
+    """Run the lab tests and return the exit codes. The time limits count from ``begin`` on the monotonic clock."""
 
-
-def run_lab_tests(*, run_all: bool, skipped_file: Path, end: float) -> list[int]:
-    """Run the lab tests and return the exit codes. Only core tests run past ``end`` on the monotonic clock."""
-
-    def run_part(suite: tuple[str, ...], part: str, *options: str) -> int:
-        markers = f"not {get_slow_marker()}" + (" and not any_release" if suite == BOOKWORM else "")
+    def run_part(suite: tuple[str, ...], part: str, minutes: int) -> int:
+        markers = "not very_long" + (" and not any_release" if suite == BOOKWORM else "")
         ignored = [f"--ignore={path}" for path in LAB_SELF_TESTS] if suite == BOOKWORM else []
-        selection = ("tests/lab", *suite, *ignored, "-m", "" if run_all else markers)
+        limits = ("-m", "") if run_all else ("-m", markers, f"--until={begin + minutes * 60}", f"--left={skipped_file}")
         report = skipped_file.with_name(f"{part}-{suite[0].removeprefix('--suite=')}.xml")
-        return run_program(
-            "pytest", "-q", "--durations=10", f"--part={part}", f"--junitxml={report}", *selection, *options
-        )
+        options = ("-q", "--durations=10", f"--part={part}", f"--junitxml={report}")
+        return run_program("pytest", *options, "tests/lab", *suite, *ignored, *limits)
 
     try:
-        codes = [run_part(suite, "core") for suite in (BOOKWORM, TRIXIE)]
-        until = () if run_all else (f"--until={end}", f"--left={skipped_file}")
-        codes += [run_part(suite, "rest", *until) for suite in order_suites(history.read_entries())]
+        codes = [run_part(TRIXIE, "core", CORE_MINUTES), run_part(BOOKWORM, "core", MINUTES)]
+        codes += [run_part(suite, "rest", MINUTES) for suite in order_suites(history.read_entries())]
     finally:
         subprocess.run([BIN / "python", "-P", "-m", "lab", "down"], stdout=subprocess.DEVNULL, check=False)
     return codes
@@ -140,34 +126,6 @@ def order_suites(entries: Mapping[str, history.Entry]) -> list[tuple[str, ...]]:
         return -1 if last.has_failed else last.at
 
     return sorted((TRIXIE, BOOKWORM), key=find_last_turn)
-
-
-@contextmanager
-def start_background_checks(log: Path) -> Iterator[BackgroundChecks]:
-    """Run the checks that need no lab in the background, and kill them when the block ends."""
-    with log.open("w") as out:
-        process = subprocess.Popen(
-            ["nice", "-n", "5", sys.executable, "-P", "-m", "tests.run", "--no-lab"],
-            cwd=ROOT, stdin=subprocess.DEVNULL, stdout=out, stderr=out, start_new_session=True,
-        )  # fmt: skip
-    try:
-        yield BackgroundChecks(process, log)
-    finally:
-        if process.poll() is None:
-            os.killpg(process.pid, signal.SIGKILL)
-            process.wait()
-
-
-class BackgroundChecks:
-    """The background checks. Calling the object waits for them, prints their output and returns their exit code."""
-
-    def __init__(self, process: subprocess.Popen[bytes], log: Path) -> None:
-        self.process, self._log = process, log
-
-    def __call__(self) -> int:
-        code = self.process.wait()
-        print(self._log.read_text(), flush=True)
-        return code
 
 
 def run_without_lab(obstacles: list[str]) -> int:

@@ -1,8 +1,10 @@
 """The checks that need no lab: the linters, the type checker, and all unit tests or only the fast ones."""
 
+import os
 import subprocess
 import sys
-from collections.abc import Sequence
+from collections import defaultdict
+from collections.abc import Iterable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
@@ -58,27 +60,32 @@ def list_shell_scripts() -> list[str]:
     return [name for name in names if (change_distance.ROOT / name).is_file()]
 
 
+def group_by_folder(files: Iterable[Path]) -> dict[Path, list[Path]]:
+    """Return each folder's test files. The folder that took longest in its last run comes first."""
+    seconds = {history.ROOT / name: entry.seconds for name, entry in history.read_entries().items()}
+    folders = defaultdict(list)
+    for file in files:
+        folders[file.parent].append(file)
+    return dict(sorted(folders.items(), key=lambda folder: -sum(seconds.get(file, 0) for file in folder[1])))
+
+
 def _run(files: Sequence[Path]) -> int:
-    """Run the checks and both halves of the test files in parallel, and print one summary line.
+    """Run the checks and each folder's test files in parallel, and print one summary line."""
 
-    Each half collects only its own files, because collection takes a tenth of the time.
-    """
-
-    def run_check(command: Sequence[str | Path]) -> subprocess.CompletedProcess[str]:
-        program, *arguments = command
+    def run_check(name: str) -> bool:
+        program, *arguments = commands[name]
         if program == "shellcheck":  # it does not search directories
             arguments += list_shell_scripts()
-        return subprocess.run(
+        result = subprocess.run(
             [BIN / program, *arguments], cwd=change_distance.ROOT, capture_output=True, text=True, check=False
         )
+        print(f"--- {name}\n{result.stdout}{result.stderr}", end="", flush=True)
+        return result.returncode == 0
 
     commands = {" ".join(check): check for check in CHECKS}
-    commands |= {f"pytest, half {half + 1} of 2": ("pytest", "-q", *map(str, files[half::2])) for half in (0, 1)}
-    failed = []
-    with ThreadPoolExecutor(3) as pool:
-        for name, result in zip(commands, pool.map(run_check, commands.values()), strict=True):
-            print(result.stdout + result.stderr, end="", flush=True)
-            if result.returncode:
-                failed.append(name)
+    for folder, paths in group_by_folder(files).items():
+        commands[f"pytest {os.path.relpath(folder, UNIT.parents[1])}"] = ("pytest", "-q", *map(str, paths))
+    with ThreadPoolExecutor(os.process_cpu_count() + 1) as pool:  # one more, because many tests wait for a daemon
+        failed = [name for name, passed in zip(commands, pool.map(run_check, commands), strict=True) if not passed]
     print(f"FAILED, see above: {'; '.join(failed)}" if failed else "passed: linters, type checker and unit tests")
     return int(bool(failed))

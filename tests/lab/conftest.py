@@ -41,8 +41,10 @@ _SPOIL_REASONS = pytest.StashKey[set[str]]()
 def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption("--suite", choices=("trixie", "bookworm"), default="trixie", help="the Debian of the lab's nodes")
     parser.addoption("--variant", choices=tuple(VARIANTS), default=PLAIN, help="what kind of machines they are")
-    parser.addoption("--part", choices=("core", "rest"), help="only what always runs, or only the rest")
-    parser.addoption("--until", type=float, help="end the rotation by this second of the monotonic clock")
+    parser.addoption("--part", choices=("core", "rest"), help="only the core tests, or only the rest")
+    parser.addoption(
+        "--until", type=float, help="start only modules that are likely to end by this second of the monotonic clock"
+    )
     parser.addoption("--since", metavar="COMMIT", help="only list the modules that have not passed since this commit")
     parser.addoption("--left", type=Path, help="a file that takes the names of what there was no time for")
 
@@ -56,7 +58,7 @@ def pytest_configure(config: pytest.Config) -> None:
     for marker in (
         "needs(state): what the nodes have to be: bare, deployed, or any cluster (tests/lab/states.py)",
         "spoils: leaves them otherwise",
-        "core: runs however late it is (tests/lab/priority.py)",
+        "core: runs before the rotation, with a later time limit (tests/lab/priority.py)",
     ):
         config.addinivalue_line("markers", marker)
 

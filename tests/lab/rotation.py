@@ -13,12 +13,16 @@ from pathlib import Path
 
 import pytest
 
+from lab import saves
 from tests import history
 from tests.lab import change_distance, priority
+from tests.lab.states import BARE
 
 # The assumed duration of a module's tests that have never run. Its tests marked "long" count separately.
 UNKNOWN_SECONDS, UNKNOWN_LONG_SECONDS = 300, 900
+FIRST_DEPLOY_SECONDS = 600
 _list_changed_files = cache(change_distance.changed_since)
+_compute_save_name = cache(saves.compute_save_name)
 
 
 def format_history_name(item: pytest.Item) -> str:
@@ -51,14 +55,23 @@ def compute_urgency(module: Path, entry: history.Entry, now: float) -> float:
 
 
 def estimate_seconds(module: Path, items: Iterable[pytest.Item]) -> float:
-    """Return how long the module's tests among ``items`` took in their last run."""
+    """Return how long the module's tests among ``items`` took in their last run, plus a first deploy if one is due."""
     entries, seconds_by_name = history.read_entries(), {}
     for item in items:
         if item.path == module:
             entry = find_entry(item, entries)
             guess = UNKNOWN_LONG_SECONDS if item.get_closest_marker("long") else UNKNOWN_SECONDS
             seconds_by_name[entry.name] = entry.seconds or guess
+            if _needs_first_deploy(item):
+                seconds_by_name["first deploy"] = FIRST_DEPLOY_SECONDS
     return sum(seconds_by_name.values())
+
+
+def _needs_first_deploy(item: pytest.Item) -> bool:
+    needs = item.get_closest_marker("needs")
+    if needs is None or needs.args[0] == BARE:
+        return False
+    return _compute_save_name(*map(item.config.getoption, ("--suite", "--variant"))) not in saves.list_saves()
 
 
 def describe_modules_not_passed(items: Iterable[pytest.Item], commit: str) -> list[str]:

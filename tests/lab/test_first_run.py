@@ -7,7 +7,6 @@ from pathlib import Path
 
 import pytest
 
-from lab.patience import is_cpu_starved
 from tests.faults.node_commands import detect_failover_profile
 from tests.lab.nodes import (
     DOCROOT,
@@ -29,13 +28,9 @@ pytestmark = [pytest.mark.needs("bare"), pytest.mark.core]
 PACEMAKER_LOG_COMMAND = "journalctl -q _SYSTEMD_INVOCATION_ID=$(systemctl show -P InvocationID pacemaker)"
 
 
-def test_first_deploy_turns_three_bare_machines_into_a_healthy_cluster(
-    machines: Machines, tmp_path: Path, pytestconfig: pytest.Config
-) -> None:
+def test_first_deploy_turns_three_bare_machines_into_a_healthy_cluster(machines: Machines, tmp_path: Path) -> None:
     machines.install_pacemaker_on_one_node()
-    if machines.suite == "trixie" and is_cpu_starved() and pytestconfig.getoption("--part"):  # set by tests/run.py
-        converge("deploy.py")
-    elif machines.suite == "trixie":
+    if machines.suite == "trixie":
         drupal = STEPS.index("drupal")
         for step in STEPS[:drupal]:
             converge(f"tasks/{step}.py")
@@ -58,8 +53,7 @@ def test_first_deploy_turns_three_bare_machines_into_a_healthy_cluster(
         assert rerun.converged, rerun.changed
     assert detect_failover_profile() == Settings.failover
     machines.state = DEPLOYED
-    if not is_cpu_starved():  # a starved machine runs only the core tests, which need no save
-        machines.save_cluster()
+    machines.save_cluster()
 
 
 def assert_full_disk_leaves_no_partial_release(release: Path) -> None:

@@ -1,13 +1,12 @@
 """Run pyinfra's Prepare stage for the default inventory over the @fake connector, without contacting any host."""
 
-import inspect
 import json
 import runpy
 from dataclasses import dataclass, field
 from functools import cache, partial
 from pathlib import Path
 from tempfile import TemporaryDirectory
-from types import SimpleNamespace
+from types import FunctionType, SimpleNamespace
 from typing import Any
 from unittest.mock import patch
 
@@ -172,6 +171,11 @@ def _inventory(root: Path, overrides: dict[str, Any], machine: str, runs: str, c
     return inventory
 
 
+def _read_arguments(generator: FunctionType) -> dict[str, Any]:
+    """Return an operation's arguments from its closure. ``inspect.getclosurevars`` would double the time of a plan."""
+    return generator.__closure__[generator.__code__.co_freevars.index("kwargs")].cell_contents
+
+
 def prepare(
     file: str,
     machine: str | None = None,
@@ -234,8 +238,7 @@ def prepare(
                 plan.operations.append(name.rsplit("| ", 1)[-1])
                 plan.hosts[plan.operations[-1]] = {host.name for host in inventory if identity in state.ops[host]}
                 for host in (host for host in inventory if identity in state.ops[host]):
-                    closure = inspect.getclosurevars(state.ops[host][identity].command_generator).nonlocals
-                    plan.calls.append((host.name, name, closure["kwargs"]))
+                    plan.calls.append((host.name, name, _read_arguments(state.ops[host][identity].command_generator)))
     finally:
         for (context, _), value in zip(contexts, previous_values, strict=True):
             context.set(value)

@@ -34,15 +34,20 @@ def test_quick_test_run_includes_a_slow_test_file_if_it_or_a_module_it_imports_w
     assert "node/backup/test_restic.py" in skipped
 
 
-def test_test_runner_fails_if_the_first_batch_of_test_files_fails_even_though_the_second_passes(
-    tmp_path, monkeypatch, capsys
-):
-    (tmp_path / "test_a.py").write_text("def test_a():\n    assert False\n")
-    (tmp_path / "test_b.py").write_text("def test_b():\n    assert True\n")
-    monkeypatch.setattr(without_lab, "UNIT", tmp_path)
+def test_test_runner_fails_and_names_the_folder_if_only_the_first_folder_of_tests_fails(tmp_path, monkeypatch, capsys):
+    unit = tmp_path / "tests/unit"
+    for name, passes in (("a", False), ("b", True)):
+        (unit / name).mkdir(parents=True)
+        (unit / name / "test_it.py").write_text(f"def test_it():\n    assert {passes}\n")
+    monkeypatch.setattr(without_lab, "UNIT", unit)
     monkeypatch.setattr(without_lab, "CHECKS", ())
     assert without_lab.run_all_checks() == 1
-    assert capsys.readouterr().out.splitlines()[-1] == "FAILED, see above: pytest, half 1 of 2"
+    assert capsys.readouterr().out.splitlines()[-1] == "FAILED, see above: pytest tests/unit/a"
+
+
+def test_the_folder_whose_tests_took_longest_starts_first():
+    files = [without_lab.UNIT / name for name in ("new/test_new.py", *SLOW[1:], "test_docs.py")]
+    assert list(without_lab.group_by_folder(files).values()) == [files[2:], files[1:2], files[:1]]
 
 
 def test_shellcheck_covers_sh_files_the_script_folder_and_the_ci_entry_point():

@@ -64,6 +64,7 @@ def test_log_says_why_each_request_bypassed_the_cache_and_leaves_out_the_nodes_o
 
 
 def test_report_names_the_slow_plugin_the_outside_host_and_a_fatal_error_after_output(site, recording):
+    site.visit(site.add_page(""), Cookie="x=1")  # PHP samples a request once, and the first may still be compiling then
     with socket.create_server(("127.0.0.1", 0)) as silent:
         url = f"http://127.0.0.1:{silent.getsockname()[1]}/?key=hunter2"
         codes = ("stock_sleep();", f"stock_fetch('{url}');", "stock_fail();")

@@ -84,6 +84,15 @@ def test_a_module_that_would_end_too_late_gives_its_turn_to_a_shorter_one(folder
     assert run_next_tests(folder) == ["test_lock"]
 
 
+def test_a_short_module_is_left_out_if_there_is_no_time_to_deploy_its_cluster(folder: Path) -> None:
+    (folder / "saved").write_text('{"name": "tests/lab/test_alerts.py on trixie", "seconds": 1}\n')
+    (folder / "tests/lab/test_alerts.py").write_text(
+        f"import pytest\npytestmark = pytest.mark.needs('cluster'){MODULE}"
+    )
+    (folder / "conftest.py").write_text(f"{CONFTEST}\nfrom lab import saves\nsaves.list_saves = list\n")
+    assert "2 skipped" in run_pytest(folder, f"--until={time.monotonic() + 300}", "tests/lab/test_alerts.py")
+
+
 def test_a_module_counts_as_passed_only_if_all_its_tests_ran_at_that_commit_or_a_later_one(folder: Path) -> None:
     assert run_next_tests(folder, "-k", "builds_on_it") == NAMES
     assert run_next_tests(folder) == NAMES[:1]

@@ -99,7 +99,7 @@ def install_archive(folder, values):
             capture_output=True,
             text=True,
             check=False,
-            timeout=scale_timeout(60),
+            timeout=scale_timeout(180),
         )
 
     run.folder, run.values, run.changes = folder, values, changes

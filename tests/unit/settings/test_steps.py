@@ -9,7 +9,7 @@ from webha.settings.declaration import Trait
 from webha.settings.tables import DECLARATIONS, has_trait
 from webha_node.system.task_commands import STEPS
 
-from ..prepared import prepare
+from ..prepared import FURTHER_SITES, prepare
 from .effects import BASE, Planner, get_step
 
 
@@ -19,6 +19,8 @@ def planner(tmp_path_factory):
         monkeypatch.chdir(tmp_path_factory.mktemp("folder"))
         monkeypatch.setenv("WEBHA_SITE_MAIL_PASSWORD", "mail secret")
         monkeypatch.setenv("WEBHA_ALERT_MAIL_PASSWORD", "alert secret")
+        for name in FURTHER_SITES:  # until such a password is stored, it is random on all nodes but the first
+            monkeypatch.setenv(f"WEBHA_DRUPAL_ADMIN_PASSWORD_{name.upper()}", "admin secret")
         yield Planner()
 
 
