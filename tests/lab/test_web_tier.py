@@ -68,7 +68,7 @@ def test_drupal_maintenance_mode_is_reported_by_status_and_does_not_fail_a_deplo
         (problem,) = read_problems(tmp_path, "vip")
         assert "maintenance mode" in problem
         run = pyinfra("tasks/vip.py", "-y")
-        assert (run.code, "The site is in maintenance mode" in run.text) == (0, True)
+        assert (run.code, "is closed or in maintenance mode" in run.text) == (0, True)
     finally:
         set_mode("open")
 
