@@ -132,7 +132,7 @@ def test_logrotate_rotates_the_pacemaker_and_gluster_logs() -> None:
     assert set(everywhere("systemctl is-active logrotate.timer").values()) == {"active"}
     on("nodoha3", "logrotate -f /etc/logrotate.conf")
     for log in ("/var/log/pacemaker/pacemaker.log", "/var/log/glusterfs/glusterd.log"):
-        assert on("nodoha3", f"ls {log}.1*")
+        assert on("nodoha3", f"ls {log}[.-][0-9]*")  # a number or, for Pacemaker, a date
 
 
 def test_deploy_repairs_an_apache_unit_that_an_administrator_disabled() -> None:
