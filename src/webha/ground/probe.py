@@ -114,6 +114,11 @@ _PRINT_ANSWERS_AWK = f"""{{
 }}"""
 
 
+def compute_query_limit(count: int, seconds: int, lanes: int | None) -> int:
+    """Return the seconds that :func:`build_parallel_script` gives each of ``count`` queries."""
+    return seconds // 2 if lanes and lanes < count else seconds
+
+
 def build_parallel_script(queries: Mapping[str, str], seconds: int, lanes: int | None = None) -> str:
     """Return a shell script that runs ``queries`` in parallel and collects their output for ``seconds``.
 
@@ -123,7 +128,7 @@ def build_parallel_script(queries: Mapping[str, str], seconds: int, lanes: int |
     A query that times out is reported with status 124 (or 137) and its output so far. The script does not wait for a
     process that cannot be killed, such as one blocked on a file system. Parse the output with :func:`split_output`.
     """
-    limit = seconds // 2 if lanes and lanes < len(queries) else seconds
+    limit = compute_query_limit(len(queries), seconds, lanes)
     commands = [
         f"timeout -k 1 {limit} sh -c {quote(command)} > $d/{index} 2>&1 < /dev/null; "
         f"echo $? > $d/ended.{index}; mv $d/ended.{index} $d/{index}.status"

@@ -157,7 +157,7 @@ class Status(ParallelProbe[NodeStatus]):
         # These come last. A node may be found faulty while the others wait for it, and the clocks are compared later.
         markers = {"slow node": eviction.READ_SUSPECT_COMMAND, "evicted": eviction.READ_MARKER_COMMAND} if peers else {}
         closing_script = probe.build_script({**markers, "clock": "date +%s.%N"})
-        query_timeout = seconds // 2 if only else seconds
+        query_timeout = probe.compute_query_limit(len(only), seconds, PARALLEL_RETRIES)
         holds_query = f"ip -4 -o address show | grep -cF ' {vip}/'"
         page_check = (f"{holds_query} >/dev/null || exit 0; " if interface else "") + PAGE_CHECK_COMMAND
         queries = {

@@ -6,6 +6,7 @@ from types import SimpleNamespace
 
 import gevent
 import pytest
+from gevent.pywsgi import WSGIServer
 
 from webha.ground import probe
 from webha.run import remote, survey
@@ -110,6 +111,19 @@ def test_status_merges_the_results_of_a_retry_with_those_of_the_first_attempt():
     status = Status().process(build_paced_output(2.5, **TIMED_OUT) + later)
     assert (status.apache.health, status.vip.page.status) == ("ready", 200)
     assert status.cluster is not None
+
+
+def test_retry_waits_for_a_slow_front_page_as_long_as_the_retry_may_take():
+    def serve_slowly(_environment, start_response):
+        gevent.sleep(4)  # more than half of the retry's time, less curl's margin
+        start_response("200 OK", [])
+        return [b"page"]
+
+    with WSGIServer(("127.0.0.1", 0), serve_slowly, log=None) as server:
+        server.start()
+        arguments = ARGUMENTS | {"vip": f"127.0.0.1:{server.server_port}", "only": ("page",), "seconds": 11}
+        output = subprocess.check_output(["sh", "-c", Status().command(**arguments)], text=True)
+    assert probe.split_output(output.splitlines())["page"].text.split() == ["200"]
 
 
 def test_status_mentions_a_slow_node_but_stays_healthy():
