@@ -25,7 +25,7 @@ from webha_node.site import page_store
 from webha_node.site.apps import DRUPAL, WORDPRESS, App, join_docroot_path
 from webha_node.site.closure import get_local_marker
 from webha_node.site.layout import RELEASE_MARKER_FILE
-from webha_node.site.mode import get_quiet_marker
+from webha_node.site.mode import MODE_FILE, get_quiet_marker
 from webha_node.site.state_folders import CRON_FAILURES_FILE, REPLACEMENT_MARKER, TEMPORARY_DIR
 from webha_node.site.tools import DATABASE_PASSWORD_PATH
 from webha_node.site.updates import report, script
@@ -115,8 +115,13 @@ def render_mail_units(site: ConfiguredSite, sendmail: str) -> list[File]:
 
 
 def _build_update_check(root: str, request: CheckUpdates) -> str:
-    """Return the shell command that checks for updates, unless this release has a recent report."""
-    recent = f"find {root}/{report.REPORT_FILE} -mmin -{report.INTERVAL_MINUTES} -newer {root}/{RELEASE_MARKER_FILE}"
+    """Return the shell command that checks for updates, unless this release has a recent report.
+
+    A report from before the site went live does not count, because it may be about an empty database.
+    """
+    stored = f"{root}/{report.REPORT_FILE}"
+    recent = f"! [ {root}/{MODE_FILE} -nt {stored} ] && "
+    recent += f"find {stored} -mmin -{report.INTERVAL_MINUTES} -newer {root}/{RELEASE_MARKER_FILE}"
     encoded = b64encode(request.encode().encode()).decode()  # systemd and the shell would interpret a URL's characters
     return f"{recent} 2>/dev/null | grep -q . || echo {encoded} | base64 -d | {build_program_command(request.program)}"
 

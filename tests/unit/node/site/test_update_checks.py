@@ -1,5 +1,8 @@
 """The check for updates, from the publishers' answers to the status's notes."""
 
+import os
+import re
+import subprocess
 import time
 from types import SimpleNamespace
 from unittest.mock import patch
@@ -10,10 +13,15 @@ from tests.drupal_feeds import format_drupal_feed
 from tests.unit.publisher import write_files
 from tests.unit.stubs import ROOT
 from webha.settings.schema import Settings
+from webha.site import settings_files
 from webha.status.updates import find_update_notes
+from webha_node.protocol import CheckUpdates
+from webha_node.site.apps import WORDPRESS
+from webha_node.site.layout import RELEASE_MARKER_FILE
+from webha_node.site.mode import MODE_FILE
 from webha_node.site.updates import checks
 from webha_node.site.updates.drupal_feed import evaluate_feed
-from webha_node.site.updates.report import Notice, UpdateReport, read_report
+from webha_node.site.updates.report import REPORT_FILE, Notice, UpdateReport, read_report
 
 
 @pytest.mark.parametrize(
@@ -45,6 +53,30 @@ def test_insecure_versions_stay_in_the_report_while_their_feeds_fail(tmp_path, p
         report = read_report(tmp_path)
         assert set(report.notices) == {Notice(name, "1.0", "1.1", is_insecure=True) for name in names}
         assert (bool(report.unknown), missing in report.unknown) == (bool(missing), True)
+
+
+@pytest.mark.parametrize(
+    ("hours", "is_due"),
+    [
+        ({REPORT_FILE: 1, RELEASE_MARKER_FILE: 9, MODE_FILE: 9}, False),
+        ({REPORT_FILE: 1, RELEASE_MARKER_FILE: 9}, False),
+        ({RELEASE_MARKER_FILE: 9, MODE_FILE: 9}, True),
+        ({REPORT_FILE: 7, RELEASE_MARKER_FILE: 9, MODE_FILE: 9}, True),
+        ({REPORT_FILE: 1, RELEASE_MARKER_FILE: 0, MODE_FILE: 9}, True),
+        ({REPORT_FILE: 1, RELEASE_MARKER_FILE: 9, MODE_FILE: 0}, True),
+    ],
+    ids=["recent", "no mode", "no report", "old report", "new release", "just gone live"],
+)
+def test_cron_checks_for_updates_unless_the_live_release_has_a_recent_report(tmp_path, monkeypatch, hours, is_due):
+    write_files(tmp_path, dict.fromkeys(hours, ""))
+    for name, age in hours.items():
+        os.utime(tmp_path / name, (time.time() - age * 3600,) * 2)
+    monkeypatch.setattr(settings_files, "build_program_command", lambda _: "cat")
+    files = settings_files.render_app_scripts(
+        WORDPRESS, str(tmp_path), "10.0.0.250", 1, "https://www.example.org", update_check=CheckUpdates("")
+    )
+    (command,) = re.findall(r"(?m)^ExecStartPre=-!/bin/sh -c '(.*)'$", "".join(file.raw.decode() for file in files))
+    assert bool(subprocess.check_output(["sh", "-c", command])) == is_due
 
 
 def find_notes(report, **settings):
