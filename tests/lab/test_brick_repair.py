@@ -17,6 +17,7 @@ from tests.faults.ledger import BRICK
 from tests.faults.restore_points import TARGET, TARGET_OPTIONS
 from tests.lab import nodes
 from tests.lab.test_power_cuts import FOLDER, prepare_passive_node
+from webha_node.bricks import schedule
 from webha_node.bricks.model import EXCHANGE_DIR_NAME, KEPT_DIR
 from webha_node.gluster.counters import read_counters
 from webha_node.system.boot import BOOT_ID_FILE
@@ -44,6 +45,10 @@ class Uploads:
         for name in names:
             nodes.on(name, f"cd {self.stored} && {script}")
 
+    def lose_content(self, file: str, *names: str) -> None:
+        """Empty a file as a power cut does. With a later date, it would look emptied on purpose."""
+        self.damage(f"touch -r {file} /run/time; : > {file}; touch -r /run/time {file}", *names)
+
     def assert_everywhere(self, expected: str) -> None:
         for folder in (self.stored, self.mounted):
             contents = nodes.everywhere(f"cd {folder} && for name in *; do echo $name:$(cat $name); done | xargs")
@@ -66,7 +71,8 @@ def uploads() -> Iterator[Uploads]:
 
 
 def test_repair_lets_the_owner_choose_before_a_shorter_copy_wins_and_keeps_the_loser(uploads: Uploads) -> None:
-    uploads.damage(": > a; truncate -s 2 b", "nodoha", "nodoha2")
+    uploads.lose_content("a", "nodoha", "nodoha2")
+    uploads.damage("truncate -s 2 b", "nodoha", "nodoha2")
     uploads.damage("touch -r c /run/time; echo rotte > c; touch -r /run/time c", "nodoha")
     assert "the bricks differ at 2 paths" in uploads.run("status", "--recheck", code=1)
     assert "first run webha repair" in uploads.run("replace", "nodoha", code=3)
@@ -140,6 +146,12 @@ def wait_for_comparison_after_boot() -> None:
     nodes.wait_until(lambda: "0" not in nodes.everywhere(count_records).values(), 200, "the bricks are compared", 3)
 
 
+def wait_until_last_stall_is_forgotten() -> None:
+    """Two readings in a row with unhealed files count as a stall, even if they belong to different tests."""
+    wait_for_comparison_after_boot()
+    time.sleep(schedule._STALL_SECONDS)
+
+
 def test_truncated_copy_on_the_active_brick_is_repaired_without_a_person(uploads: Uploads) -> None:
     wait_for_comparison_after_boot()
     uploads.damage("truncate -s 2 a", nodes.find_active_node())
@@ -171,7 +183,7 @@ def test_folder_is_healed_although_no_brick_had_room_to_note_that_one_lacks_it(
     uploads: Uploads, is_restarted: bool
 ) -> None:
     node, stored = prepare_passive_node().name, f"{uploads.stored}/new"
-    wait_for_comparison_after_boot()
+    wait_until_last_stall_is_forgotten()
     remove_from_brick = f"find {BRICK}/.glusterfs/?? -lname '*/new' -delete && rmdir {stored}"
     nodes.on(node, f"cd {uploads.mounted} && mkdir new && cd new && {remove_from_brick} && echo photo > d")
     nodes.on(node, f"gluster volume heal fs_ha && sleep 10 && test ! -e {stored}")  # Gluster alone does not create it
@@ -186,7 +198,7 @@ def test_folder_is_healed_although_a_failed_upload_left_a_file_without_a_handle_
     """The failure leaves the folder dirty. Gluster then merges its copies, and cannot spread that file."""
     node = prepare_passive_node().name
     others = set(nodes.ADDRESSES) - {node}
-    wait_for_comparison_after_boot()
+    wait_until_last_stall_is_forgotten()
     uploads.damage("chattr +i .", *others)
     try:
         uploads.change("! echo photo > d")
@@ -213,7 +225,7 @@ def test_link_that_got_its_owner_while_a_brick_was_away_is_healed(uploads: Uploa
 
 def test_backup_saves_the_only_good_copy_of_an_upload_that_two_bricks_have_empty(uploads: Uploads) -> None:
     options = enable_backups(uploads)
-    uploads.damage(": > a", *(set(nodes.ADDRESSES) - {nodes.find_active_node()}))
+    uploads.lose_content("a", *(set(nodes.ADDRESSES) - {nodes.find_active_node()}))
     assert "unverified" not in uploads.run("backup", *options)
     uploads.change("rm a")
     uploads.run("restore", *options, "--part", "files", "--no-before", "--confirm", "hacloud")
@@ -224,7 +236,7 @@ def test_restore_keeps_the_only_good_copy_if_its_node_was_down_during_the_backup
     options, node = enable_backups(uploads), prepare_passive_node()
     uploads.run("repair", "--dry")
     nodes.lab("cut", node.name)
-    uploads.damage(": > a", *(set(nodes.ADDRESSES) - {node.name}))
+    uploads.lose_content("a", *(set(nodes.ADDRESSES) - {node.name}))
     uploads.run("backup", *options)
     nodes.lab("boot", node.name)
     nodes.wait_for_healthy_cluster()
