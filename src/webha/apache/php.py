@@ -57,7 +57,7 @@ def _collect_ini_values(data: Settings) -> dict[str, Any]:
     if values.get("open_basedir"):
         php, state_dir = build_site_php(data), f"{site.root}/{state_folders.STATE_DIR}"
         required_paths: tuple[str, ...] = (php.prepend_script, php.publish_script, php.runtime_dir, state_dir)
-        required_paths += (*get_notices_files(site.name), str(notices.NOTICES_DIR))
+        required_paths += (*get_notices_files(site.name), str(notices.NOTICES_DIR), "/proc/loadavg")
         if site.is_editable:
             required_paths += (Editor(site.name).script, str(layout.get_working_copy_stamp(site.root)))
         if store := page_cache.build_page_store(data):
