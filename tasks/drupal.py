@@ -49,6 +49,7 @@ if context.is_cluster_node():
             where=site,
             first=True,
             php_version=site.php_version,
+            php_settings=tuple(data.php_settings),
             _if=context.is_first_node,
         )
 

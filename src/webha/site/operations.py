@@ -1,7 +1,7 @@
 """Operations that unpack, activate, roll back and prune the site's releases."""
 
 import json
-from collections.abc import Iterable, Mapping
+from collections.abc import Container, Iterable, Mapping
 from functools import partial
 from typing import Any
 
@@ -62,7 +62,11 @@ from webha_node.system.hints import OptionHint, TaskHint
 
 @operation()
 def unpack_release(
-    wanted: RequestedRelease | None, where: Site, first: bool = False, php_version: str | None = None
+    wanted: RequestedRelease | None,
+    where: Site,
+    first: bool = False,
+    php_version: str | None = None,
+    php_settings: Container[str] = (),
 ) -> Commands:
     """Unpack a release onto the volume, beside the active one. Run this on one node only.
 
@@ -79,6 +83,7 @@ def unpack_release(
     + where: location of the site
     + first: whether this is the volume's first release; if so, does nothing when a site already exists
     + php_version: the site's PHP version, which the release must support; None for Debian's
+    + php_settings: the names in the site's ``php_settings``; a download that relies on another one is refused
 
     Example::
 
@@ -119,9 +124,8 @@ def unpack_release(
     debian = get_debian_release()
     yield shell.build_command("true")  # keeps the download below out of the change detection phase
     try:
-        upload = prepare_upload(
-            wanted, base, fetch_file_list(where.root, base, all_nodes) if all_nodes else {}, debian, php_version
-        )
+        base_files = fetch_file_list(where.root, base, all_nodes) if all_nodes else {}
+        upload = prepare_upload(wanted, base, base_files, debian, php_version, php_settings)
     except ReleaseError as error:
         raise shell.RefusedError(str(error)) from error
     yield require_free_space(

@@ -45,7 +45,11 @@ def unpack_and_activate(
     """Add the operations that switch the site to ``release``. ``title`` names the last one."""
     site = data.site
     operations.unpack_release(
-        name=f"{step}: release unpacked", wanted=release, where=site, php_version=site.php_version
+        name=f"{step}: release unpacked",
+        wanted=release,
+        where=site,
+        php_version=site.php_version,
+        php_settings=tuple(data.php_settings),
     )
 
     if update_commands.needs_wp_cli(commands):

@@ -1,5 +1,6 @@
 """Verify a release on the control machine, and prepare the file that is sent to a node."""
 
+from collections.abc import Container
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -10,6 +11,7 @@ from webha.run.summary import add_final_note
 from webha.site.source.archive import build_archive_metadata, find_application_root, find_upload_links, verify_archive
 from webha.site.source.difference import pack_difference
 from webha.site.source.download import download_release
+from webha.site.source.guards import require_safe_code
 from webha.site.source.leftovers import describe_leftovers, describe_omitted_uploads
 from webha.site.source.php_check import require_compatible_php
 from webha.site.source.requested import RequestedRelease
@@ -34,7 +36,12 @@ class Upload:
 
 
 def prepare_upload(
-    requested: RequestedRelease, base: str, base_files: FileList, debian: int, php_version: str | None = None
+    requested: RequestedRelease,
+    base: str,
+    base_files: FileList,
+    debian: int,
+    php_version: str | None,
+    php_settings: Container[str],
 ) -> Upload:
     """Return the release's difference from ``base``, or all of it without ``base_files``. Raises ReleaseError."""
     release, name = requested.release, f"{requested.name}.tar"
@@ -44,6 +51,8 @@ def prepare_upload(
     if release.origin:
         metadata |= {"commit": release.origin.commit, "repository": release.origin.repository}
     contents = find_application_root(archive, release.app)
+    if release.is_url:  # other code was checked when the run was planned
+        require_safe_code(contents, php_settings)
     if upload_links := find_upload_links(contents, release.app):
         add_final_note(
             f"{archive}: {', '.join(upload_links)} leads to uploads elsewhere, which no release has: import them by "

@@ -7,6 +7,7 @@ from pyinfra.api.exceptions import PyinfraError
 
 from tests.unit.prepared import prepare
 from tests.unit.site.archives import DRUPAL, prefix_names, write_tar
+from tests.unit.site.source.test_old_host import POINTER
 from tests.unit.site.test_operations import unpack_release
 from tests.unit.site.test_release_decisions import FLAT
 from webha.formats.errors import ReleaseError
@@ -95,3 +96,25 @@ def test_downloaded_code_for_a_newer_php_is_not_uploaded(tmp_path, monkeypatch):
     release = Release("https://example.org/site.tar", compute_file_checksum(path))
     _, refusal = unpack_release(FLAT, resolve_release(release)).texts
     assert "needs PHP 8.3 or newer" in refusal
+
+
+@pytest.mark.parametrize(
+    ("name", "text", "cause"),
+    [
+        (
+            ".htaccess",
+            "<Directory /var/www/private>\nRequire all denied\n</Directory>\n",
+            "line 1: Apache does not know",
+        ),
+        (".user.ini", "auto_prepend_file = login.php\n", "sets auto_prepend_file"),
+        ("logo.png", POINTER, "Git LFS pointers"),
+    ],
+)
+def test_downloaded_code_that_would_run_unprotected_or_incomplete_is_not_uploaded(
+    tmp_path, monkeypatch, name, text, cause
+):
+    path = write_tar(tmp_path / "site.tar", prefix_names("site/", DRUPAL | {f"web/{name}": text}))
+    monkeypatch.setattr(upload, "download_release", lambda _: path)
+    release = Release("https://example.org/site.tar", compute_file_checksum(path))
+    _, refusal = unpack_release(FLAT, resolve_release(release)).texts
+    assert cause in refusal
