@@ -37,7 +37,8 @@ def undelete_posts(source: Site, target: Site, request: protocol.UndeletePosts) 
         _print_lines(_call(source, action="describe", ids=newest))
         return
     hosts = {"pattern": build_url_pattern(source.hosts.split()), "new_host": target.hosts.split()[0]}
-    exported = _call(source, action="export", ids=request.posts, **hosts)
+    known_terms = _call(target, action="terms")["ids"]
+    exported = _call(source, action="export", ids=request.posts, known_terms=known_terms, **hosts)
     posts = {"ids": request.posts, "posts": exported["posts"]}
     planned = _call(target, action="import", **posts, is_dry=True)
     moves = dict(planned["moves"])
