@@ -69,8 +69,8 @@ def run_fault(fault: Fault, site: Site, failover: str, *, observe_return: bool =
 
 def run_audit(site: Site, status_findings: list[str]) -> dict[str, Any]:
     """Return the audit's findings, after the earlier ``status_findings``."""
-    # The bricks come first, because the audit's reads may heal files. After a boot, the nodes take a moment to settle
-    # the changes that were interrupted.
+    # The bricks come first, because the audit's reads may heal files. After a node returns, they take a moment to
+    # settle the changes that were interrupted.
     deadline = time.monotonic() + scale_timeout(60)
     while (damage := describe_damage(site.ledger.check_bricks())) and time.monotonic() < deadline:
         time.sleep(2)

@@ -18,11 +18,11 @@ from typing import Any
 from lab import disk, disk_faults, limits, visitor
 from lab.layout import NODES
 from tests.faults import measure, scenarios
-from tests.faults.audit import FOLDER, audit
+from tests.faults.audit import FOLDER
 from tests.faults.comparison import run_benchmark
 from tests.faults.failover import browse, find_nodes
 from tests.faults.fault_actions import run_lab_command, wait
-from tests.faults.ledger import describe_damage
+from tests.faults.fault_run import run_audit
 from tests.faults.node_commands import BY_NAME, map_nodes, query_node, start_task
 from tests.faults.node_recorder import record_nodes
 from tests.faults.site import Site
@@ -163,7 +163,7 @@ def run_fault(site: Site, kind: str, role: str, seconds: float) -> dict[str, Any
         stopped = time.monotonic()
     late_pages = [page.begin - struck for page in pages if not page.good or page.end - page.begin > 2]
     failed_pages = sorted(round(page.begin - struck, 1) for page in pages if not page.good)
-    findings = audit(site.latest)
+    findings = run_audit(site, [])
     return result | {
         **measure.summarize_requests(requests, struck, stopped),
         "writes_during_fault": sum(
@@ -177,8 +177,8 @@ def run_fault(site: Site, kind: str, role: str, seconds: float) -> dict[str, Any
         "two_owners_s": round(measure.compute_overlap({node: found.held for node, found in recorders.items()}), 2),
         "healthy_after_s": round(stopped - lifted),
         "evictions": list_evictions(began),
-        "missing": {key: count for key, count in findings.missing.items() if count},
-        "audit": [*describe_damage(site.ledger.check_bricks()), *findings.sentences],
+        "missing": {key: count for key, count in findings["missing"].items() if count},
+        "audit": findings["audit"],
     }
 
 

@@ -142,7 +142,7 @@ def test_file_is_healed_although_one_brick_had_no_room_for_its_handle(uploads: U
 
 def wait_for_comparison_after_boot() -> None:
     """That comparison would also repair what the following tests damage."""
-    count_records = f"grep -lf {BOOT_ID_FILE} {BRICK}/{RECORDS} | wc -l"
+    count_records = f'grep -l "$(cat {BOOT_ID_FILE}):$(pgrep -ox glusterfsd)" {BRICK}/{RECORDS} | wc -l'
     nodes.wait_until(lambda: "0" not in nodes.everywhere(count_records).values(), 200, "the bricks are compared", 3)
 
 
@@ -176,6 +176,22 @@ def test_text_written_after_a_power_cut_has_interrupted_a_rename_survives_the_bo
     nodes.wait_after_boot(240)
     wait_for_comparison_after_boot()
     assert nodes.everywhere(f"cat {uploads.stored}/a") == dict.fromkeys(nodes.ADDRESSES, "new")
+
+
+def test_upload_that_a_network_outage_has_interrupted_is_repaired_without_a_person(uploads: Uploads) -> None:
+    node = prepare_passive_node().name
+    wait_for_comparison_after_boot()
+    uploads.damage(f"find {BRICK}/.glusterfs -samefile b -delete && rm b", node)  # its creation never arrived here
+    active, brick_process = nodes.find_active_node(), nodes.on(node, "pgrep -ox glusterfsd")
+    nodes.lab("isolate", node)
+    try:
+        nodes.wait_until(lambda: "Disconnected" in nodes.on(active, "gluster pool list"), 90, "cut off")
+    finally:
+        nodes.lab("rejoin", node)
+    nodes.wait_until(lambda: nodes.on(node, "pgrep -ox glusterfsd || :") not in ("", brick_process), 120, "a new brick")
+    wait_for_comparison_after_boot()
+    assert nodes.on(node, f"cat {uploads.stored}/b") == "photo"
+    nodes.wait_for_healthy_cluster(200)
 
 
 @pytest.mark.parametrize("is_restarted", [False, True], ids=["running bricks", "restarted bricks"])

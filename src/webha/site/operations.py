@@ -125,7 +125,7 @@ def unpack_release(
     yield shell.build_command("true")  # keeps the download below out of the change detection phase
     try:
         base_files = fetch_file_list(where.root, base, all_nodes) if all_nodes else {}
-        upload = prepare_upload(wanted, base, base_files, debian, php_version, php_settings)
+        upload = prepare_upload(wanted, base, base_files, debian, php_version=php_version, php_settings=php_settings)
     except ReleaseError as error:
         raise shell.RefusedError(str(error)) from error
     yield require_free_space(

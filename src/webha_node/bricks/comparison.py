@@ -24,7 +24,7 @@ _LISTING_TIMEOUT_SECONDS, _READING_TIMEOUT_SECONDS = 1800, 2 * 86400  # for a no
 class Comparison:
     """The result of a comparison."""
 
-    boots: dict[str, str] = field(default_factory=dict)  # the boot ID of each node that took part
+    boots: dict[str, str] = field(default_factory=dict)  # identifies the start of each brick that took part
     absent: dict[str, str] = field(default_factory=dict)  # the reason of each node that did not
     differences: dict[str, CopyByNode] = field(default_factory=dict)
     healing: int = 0  # the number of further paths that differ until Gluster has healed them
@@ -108,7 +108,7 @@ def _update_differences(stored: record.Record, result: Comparison, equal_paths: 
     """Add the new differences. An earlier one is dropped only if all bricks were compared."""
     for path in () if result.absent else equal_paths:
         stored.differences.pop(path, None)
-    if result.differences and result.boots == stored.boots:  # no power cut explains them
+    if result.differences and result.boots == stored.boots:  # no interruption explains them
         stored.was_equal = False
     winners = decisions.choose_winners(result.differences)
     for path, copies in result.differences.items():

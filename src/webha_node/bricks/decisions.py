@@ -118,11 +118,11 @@ def find_longest_copy(copies: CopyByNode) -> str:
 
 
 def choose_after_interruption(differences: Differences) -> dict[str, str]:
-    """Return a winner for each creation, rename or deletion that a power cut has left on only some bricks.
+    """Return a winner for each creation, rename or deletion that a lost node has left on only some bricks.
 
     Nobody was told that such a change had succeeded, but the site may have rewritten the file since. Gluster confirms
     only what most bricks have written, so their copy wins, and otherwise the newest. This holds only for synchronous
-    bricks that were equal before the cut. Folders with entries that differ are left to the owner.
+    bricks that were equal before the loss. Folders with entries that differ are left to the owner.
     """
     parents = {str(PurePosixPath(path).parent) for path in differences}
     return {

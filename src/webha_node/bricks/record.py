@@ -21,7 +21,7 @@ class Record:
     compared_at: float = 0.0  # the last comparison of the whole volume on all bricks
     comparison_seconds: float = 0.0  # the duration of the last scheduled one
     contents_at: float = 0.0  # the last one that included the contents
-    boots: dict[str, str] = field(default_factory=dict)  # each node's boot ID at the last scheduled comparison
+    boots: dict[str, str] = field(default_factory=dict)  # each brick's start, as of the last scheduled comparison
     was_equal: bool = False  # that comparison, or a later repair, left no difference
 
     @property

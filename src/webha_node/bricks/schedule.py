@@ -10,10 +10,10 @@ from pathlib import Path
 from webha_node import protocol
 from webha_node.bricks import comparison, decisions, durability, exchange, record, repair, stalled_heals
 from webha_node.bricks.model import Values
+from webha_node.bricks.worker import identify_brick_start
 from webha_node.gluster import docroot, verification
 from webha_node.gluster.healing import LocalBrick
 from webha_node.system import files, maintenance
-from webha_node.system.boot import read_boot_id
 from webha_node.system.commands import run
 
 CONTENTS_INTERVAL_SECONDS, RECHECK_INTERVAL_SECONDS = 7 * 86400, 3600
@@ -71,7 +71,7 @@ class Scheduler:
         self._next_check_at, values = time.monotonic() + _SCHEDULE_SECONDS, self.values
         if not Path(values.brick, ".webha-release").exists() or maintenance.is_enabled():
             return  # the volume has no site yet, or an administrator works on it
-        is_due = are_names_due(self._record, values.name) or are_contents_due(self._record)
+        is_due = are_names_due(self._record, values) or are_contents_due(self._record)
         # The first comparison creates the exchange folder. If several nodes create a folder at the same instant,
         # Gluster can leave it damaged on one brick, and never heals that (posix_lookup, "stale gfid handle").
         if self._record == record.Record() and values.name != min(values.read_brick_nodes().values(), default=""):
@@ -90,10 +90,11 @@ class Scheduler:
             _start_unit("heal", protocol.ResumeHealing())
 
 
-def are_names_due(stored: record.Record, node: str) -> bool:
+def are_names_due(stored: record.Record, values: Values) -> bool:
     longest = RECHECK_INTERVAL_SECONDS if stored.differences else MAX_NAMES_INTERVAL_SECONDS
     interval = min(max(_IDLE_FACTOR * stored.comparison_seconds, MIN_NAMES_INTERVAL_SECONDS), longest)
-    return stored.boots.get(node) != read_boot_id() or abs(time.time() - stored.compared_at) > interval
+    has_restarted = stored.boots.get(values.name) != identify_brick_start(values.volume)
+    return has_restarted or abs(time.time() - stored.compared_at) > interval
 
 
 def are_contents_due(stored: record.Record) -> bool:
@@ -105,7 +106,7 @@ def run_scheduled_comparison(values: Values) -> None:
     with suppress(BlockingIOError), exchange.hold_lock(values.exchange_dir, "schedule", fcntl.LOCK_NB):
         exchange.remove_abandoned_files(values.exchange_dir)
         stored, started_at = record.read_record(values.exchange_dir), time.monotonic()
-        if are_names_due(stored, values.name):
+        if are_names_due(stored, values):
             result = _compare_and_repair(values)
         elif are_contents_due(stored):
             result = comparison.compare_bricks(values)

@@ -7,6 +7,7 @@ from typing import Any
 from webha_node.bricks import durability, exchange, listing, replacement, unfinished
 from webha_node.bricks.model import Copy, Values
 from webha_node.gluster import counters, verification
+from webha_node.gluster.former_port import find_brick_process
 from webha_node.gluster.healing import LocalBrick
 from webha_node.system.boot import read_boot_id
 from webha_node.system.refusal import ChangeError
@@ -25,6 +26,12 @@ def answer_question(values: Values, question: str) -> None:
     exchange.answer_question(values.exchange_dir / question, run_job)
 
 
+def identify_brick_start(volume: str) -> str:
+    """Return a value that changes after a power cut, an eviction or a network outage, since each restarts the brick."""
+    process = find_brick_process(volume)
+    return f"{read_boot_id()}:{process.pid if process else ''}"
+
+
 def summarize_brick(values: Values, top: str, skipped: str, with_contents: bool) -> dict[str, object]:
     brick, backlog = Path(values.brick), LocalBrick(values.name, values.brick, values.volume).read_backlog()
     if backlog > _MAX_PENDING_HEALS or verification.UNFILLED_MARKER_PATH.exists():
@@ -33,7 +40,7 @@ def summarize_brick(values: Values, top: str, skipped: str, with_contents: bool)
         unfinished.remove_if_unfinished(brick, str(path.relative_to(brick)))
     return {
         "folders": listing.summarize_folders(brick, top, skipped, with_contents=with_contents),
-        "boot": read_boot_id(),
+        "boot": identify_brick_start(values.volume),
         "is_durable": not durability.describe_risk(brick) and not counters.RELEASED_MARKER_PATH.exists(),
     }
 

@@ -40,6 +40,7 @@ def prepare_upload(
     base: str,
     base_files: FileList,
     debian: int,
+    *,
     php_version: str | None,
     php_settings: Container[str],
 ) -> Upload:
