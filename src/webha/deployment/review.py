@@ -60,6 +60,13 @@ def _describe_step_change(comparison: Comparison, path: str, steps: Mapping[str,
     return f"{text} (only in part; remaining steps: {', '.join(missing)})" if missing else text
 
 
+def report_partly_applied(comparison: Comparison) -> None:
+    """Name the folder's settings that only some of their steps have applied."""
+    for path in filter(comparison.has_begun_value, comparison.record.progress):
+        steps = ", ".join(comparison.list_missing_steps(path, {}))
+        logger.warning("%s", f"{path} is only partly applied (remaining steps: {steps}): run {TaskHint('deploy')}")
+
+
 def _show_changes(lines: list[str]) -> None:
     if lines:
         logger.info("%s", "\n    ".join(["Settings that change:", *lines]))

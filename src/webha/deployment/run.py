@@ -220,6 +220,7 @@ class _RecordKeeper:
         if self.deployments:  # an earlier task of this run has made the comparison
             return
         self._use_deployments(self.nodes.read_deployments_quickly())
+        review.report_partly_applied(self.comparison)
         self.comparison = self.comparison.include_progress()
         differing = self.comparison.list_ignored((), overrides.list_given_paths(), ())
         if any(map(self.comparison.find_replacement, differing)):

@@ -39,16 +39,26 @@ def test_only_undoing_another_folders_protection_or_site_needs_a_confirmation(ol
     assert compare(old, (LAPTOP, old), (LAPTOP, new)).find_risks() == {}
 
 
-def test_changes_are_shown_with_the_names_in_the_manual_and_confirmed_with_either_name(monkeypatch):
+def test_changes_are_shown_with_the_names_in_the_manual_and_confirmed_with_them(monkeypatch):
     shop = {"shop": SHOP["shop"] | {"site_cron_minutes": 5}}
     deployed = {"site_trusted_hosts": ["^a$"], "further_sites": shop}
     comparison = compare({"further_sites": SHOP}, (LAPTOP, {"further_sites": SHOP}), (CI, deployed))
     shown = {comparison.describe_change(path).partition(":")[0] for path in comparison.list_deploy_changes()}
     assert shown == {"site_trusted_hosts", "further_sites/shop/site_cron_minutes"}
     assert describe_risks(comparison.find_risks())[-1].endswith("site_trusted_hosts")
-    for name in ("site_trusted_hosts", "site_trusted_hosts"):
-        monkeypatch.setattr(review.context, "get_command_line_data", {"revert": name}.copy)
-        assert review.list_confirmed_names() == list(comparison.find_risks())
+    monkeypatch.setattr(review.context, "get_command_line_data", {"revert": "site_trusted_hosts"}.copy)
+    assert review.list_confirmed_names() == list(comparison.find_risks())
+
+
+def test_status_names_a_setting_until_all_of_its_steps_have_applied_it(caplog):
+    comparison = compare({"floating_ip": "172.22.206.9"}, (LAPTOP, {}))
+    for step, remaining in (("vip", ["apache, drupal"]), ("apache", ["drupal"]), ("drupal", [])):
+        comparison = replace(comparison, record=comparison.finish_changes(["floating_ip"], {step: True}))
+        caplog.clear()
+        review.report_partly_applied(comparison)
+        assert [message.partition("): run")[0] for message in caplog.messages] == [
+            f"floating_ip is only partly applied (remaining steps: {steps}" for steps in remaining
+        ]
 
 
 def test_deploy_refuses_another_mount_point_but_not_another_spelling_of_it():
