@@ -213,16 +213,17 @@ def test_a_flood_is_rejected_and_fails_no_other_visitor() -> None:
 @pytest.mark.usefixtures("page")
 def test_repeated_logins_are_delayed_and_then_rejected_for_that_client_only() -> None:
     limits, login = ClientLimits(), {"path": "/user/%6cogin", "client": "203.0.113.2"}
-    prompt = request_pages(limits.prompt_logins, "-d", "a=1", **login)
+    form = ("-d", "a=1", "-H", "X-Forwarded-Proto: https")  # a login without encryption is redirected
+    prompt = request_pages(limits.prompt_logins, *form, **login)
     # HAProxy estimates the rate from two fixed periods, so its count is a little low after a period has ended.
-    request_pages(5, "-d", "a=1", seconds=0, **login)
-    delayed = request_pages(5, "-d", "a=1", **login)
+    request_pages(5, *form, seconds=0, **login)
+    delayed = request_pages(5, *form, **login)
     assert {answer.status for answer in prompt + delayed} == {"200"}
     assert min(float(answer.seconds) for answer in delayed) >= limits.delay_seconds
-    request_pages(limits.most_logins, "-d", "a=1", seconds=0, **login)
-    assert Counter(answer.status for answer in request_pages(3, "-d", "a=1", **login)) == {"503": 3}
+    request_pages(limits.most_logins, *form, seconds=0, **login)
+    assert Counter(answer.status for answer in request_pages(3, *form, **login)) == {"503": 3}
     assert request_pages(1, path="/", client="203.0.113.2")[0].status == "200"
-    assert request_pages(1, "-d", "a=1", path="/user/login", client="203.0.113.3")[0].status == "200"
+    assert request_pages(1, *form, path="/user/login", client="203.0.113.3")[0].status == "200"
 
 
 @pytest.mark.usefixtures("page")
