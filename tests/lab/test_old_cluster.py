@@ -8,7 +8,8 @@ from collections.abc import Iterator
 import pytest
 
 from tests.faults.faulty import starve_node
-from tests.lab.restorepoints import prepare_backup_target
+from tests.faults.restore_points import TARGET
+from tests.lab.nodes import on
 from tests.years import expiry, full_disks, slow_nodes
 from tests.years.cluster import Cluster, prepare_cluster
 
@@ -17,7 +18,8 @@ pytestmark = [pytest.mark.needs("deployed"), pytest.mark.spoils, pytest.mark.lon
 
 @pytest.fixture(scope="module")
 def cluster(machines) -> Iterator[Cluster]:
-    prepare_backup_target()
+    # The repository on the volume must stay, because the trials run the status without backup_target.
+    on("nodoha", f"rm -rf {TARGET}")
     with prepare_cluster() as prepared:
         yield prepared
     machines.spoil(failed=True)  # no other test should get the small disks

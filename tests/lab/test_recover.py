@@ -177,7 +177,7 @@ def test_adding_new_nodes_after_a_recovery_restores_the_three_node_quorum(site: 
     assert nodes.on("nodoha3", "find /etc /var/lib/webha -xdev -name '*recovered*'") == ""
     assert "Expected votes: 3" in " ".join(nodes.on("nodoha3", "corosync-quorumtool -s").split())
     assert nodes.converge("deploy.py", *TARGET_OPTIONS).converged
-    nodes.converge("deploy.py")  # the next tests run without backups
+    nodes.converge("deploy.py")  # the next tests have their restore points on the volume
     leftovers = "find /etc /var/lib/webha -xdev -name gluster-unfilled -o -name webha-only-copy.conf"
     nodes.wait_until(lambda: not any(nodes.everywhere(leftovers).values()), 60, "the new bricks count as filled")
 

@@ -148,7 +148,7 @@ def test_lost_node_is_replaced_while_a_second_node_lacks_files(site: Site) -> No
     wait_for_healthy_cluster()
     assert set(everywhere(on_brick).values()) == {"20"}
     assert audit(site.acknowledged).sentences == []
-    converge("deploy.py")  # turns the backups off
+    converge("deploy.py")  # moves the backups back to the volume
 
 
 def test_killed_node_replacement_is_finished_by_the_next_run(site: Site) -> None:
