@@ -94,7 +94,7 @@ def test_failed_database_update_leaves_the_site_code_and_database_unchanged(tmp_
     output = expect_refusal(
         "tasks/site.py", *build_release_options(tmp_path, "4.0.0", read_schema_version() + 1, fails=True)
     )
-    assert f"the site is unchanged and runs the release {release}" in output
+    assert f"the update failed, so the site again runs the release {release}" in output
     assert "it fails on purpose" in output
     assert_serves_version(version)
     assert everywhere("mariadb -N -B -e 'CHECKSUM TABLE drupal.users; SHOW TABLES FROM drupal'") == before
@@ -111,9 +111,10 @@ def test_site_rollback_restores_both_the_code_and_the_database(tmp_path: Path) -
 
 
 def test_site_returns_503_only_while_a_database_restore_is_running() -> None:
+    """The page cache turns the first 503 for a URL into a redirect to that URL (decision 0030)."""
     marker_file, request = (
         "/run/webha/site.restoring",
-        f"curl -s -o /dev/null -w '%{{http_code}} %header{{retry-after}}' http://{VIP}/",
+        f"curl -sL --max-redirs 1 -o /dev/null -w '%{{http_code}} %header{{retry-after}}' http://{VIP}/",
     )
     active = next(
         node for node, count in everywhere(f"ip -4 -o address show | grep -c ' {VIP}/' || :").items() if count == "1"
