@@ -22,12 +22,15 @@ from tests.lab.nodes import (
     lab,
     on,
     wait_for_healthy_cluster,
+    wait_until,
 )
 from webha.firewall.state import NFT_TABLE, SSH_UNIT, UNIT
 from webha.galera.facts import TLS_KEY_PAIR_PATH
 from webha.ground.manifest import NODE_ARCHIVE
 from webha.status.facts import FIRST_RETRY_SECONDS, STATUS_TIMEOUT_SECONDS
 from webha_node.monitor.inspection import FINDINGS_PATH, INSPECTION_UNIT, parse_findings
+from webha_node.monitor.state import STATE_PATH
+from webha_node.monitor.watch.front_pages import HEALTHY_INTERVAL_SECONDS
 from webha_node.site.transfer.importer import IMPORT_MARKER_TABLE
 
 pytestmark = pytest.mark.needs("deployed")
@@ -283,11 +286,6 @@ def test_status_works_on_a_node_whose_programs_are_damaged(tmp_path: Path) -> No
         ),
         ("site-incomplete", f"mv {SETTINGS_FILE} {SETTINGS_FILE}.away", f"mv {SETTINGS_FILE}.away {SETTINGS_FILE}"),
         (
-            "front-page",
-            f"cp -p {INDEX} /root; echo '<?php http_response_code(500);' > {INDEX}; {RELOAD_PHP}",
-            f"cp -p /root/index.php {INDEX}; {RELOAD_PHP}",
-        ),
-        (
             "database-login",
             *(
                 f"runuser -u mysql -- mariadb -e 'ALTER USER root@localhost ACCOUNT {verb}'"
@@ -308,3 +306,19 @@ def test_inspection_finds_a_fault_and_sees_its_repair(code: str, cause: str, rep
     with temporary_fault(node, cause, repair):
         assert code in inspect_node(node)
     assert code not in inspect_node(node)
+
+
+@pytest.mark.any_release
+@pytest.mark.spoils
+def test_active_node_finds_a_failing_front_page_and_sees_its_repair() -> None:
+    node = find_active_node()
+
+    def is_reported() -> bool:
+        problems = json.loads(on(node, f"cat {STATE_PATH}"))["problems"]
+        return "front-page" in {problem["code"] for problem in problems}
+
+    cause = f"cp -p {INDEX} /root; echo '<?php http_response_code(500);' > {INDEX}; {RELOAD_PHP}"
+    wait_until(lambda: not is_reported(), 60, "no problem with the front page")
+    with temporary_fault(node, cause, f"cp -p /root/index.php {INDEX}; {RELOAD_PHP}"):
+        wait_until(is_reported, HEALTHY_INTERVAL_SECONDS + 60, "the failing front page is reported")
+    wait_until(lambda: not is_reported(), 60, "the repair is noticed")
