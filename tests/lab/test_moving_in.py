@@ -77,7 +77,9 @@ def test_dump_that_mariadb_rejects_leaves_the_site_closed_until_the_printed_undo
     before = read_site()
     (copy / "bad.sql").write_text("CREATE TABLE `key_value` (id INT KEY);\nINSERT INTO `missing` VALUES (1);\n")
     output = expect_refusal(*build_import(copy, "bad.sql"))
-    assert nodes.lab("run", "curl", "-so", "/dev/null", "-w", "%{http_code}", f"http://{nodes.VIP}/?new") == "503"
+    # The page cache turns the first 503 for a URL into a redirect to that URL (decision 0030).
+    curl = ("curl", "-sL", "--max-redirs", "1", "-o", "/dev/null", "-w", "%{http_code}")
+    assert nodes.lab("run", *curl, f"http://{nodes.VIP}/?new") == "503"
     point = output.partition("saved as the restore point ")[2].split()[0]
     converge("tasks/restore.py", *QUIET, "--data", f'point="{point}"', "--data", "confirm=hacloud")
     assert read_site() == before
