@@ -128,8 +128,10 @@ def test_imported_site_can_be_updated_to_new_code_while_serving_requests(tmp_pat
 def test_drupal_site_export_writes_private_archives_of_code_database_and_uploads(tmp_path: Path) -> None:
     export_dir = tmp_path / "out"
     converge("tasks/export_site.py", "--data", f"to={export_dir}")
-    assert sorted(file.name for file in export_dir.iterdir()) == ["code.tar.gz", "database.sql.gz", "files.tar.gz"]
-    assert {oct(file.stat().st_mode & 0o777) for file in export_dir.iterdir()} == {"0o600"}
+    archives = ["code.tar.gz", "database.sql.gz", "files.tar.gz"]
+    assert sorted(file.name for file in export_dir.iterdir()) == [".gitignore", *archives]
+    assert (export_dir / ".gitignore").read_text() == "*\n"
+    assert {oct((export_dir / name).stat().st_mode & 0o777) for name in archives} == {"0o600"}
     with tarfile.open(export_dir / "code.tar.gz") as archive:
         names = archive.getnames()
     assert {"site/web/index.php", "site/vendor/autoload.php", "site/web/sites/default/settings.php"} <= set(names)
