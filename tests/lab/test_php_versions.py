@@ -88,7 +88,7 @@ def test_site_whose_page_fails_with_the_other_version_keeps_its_version(shop: Sh
     output = nodes.expect_refusal("tasks/apache.py", *shop.list_arguments(php_version=OTHER))
     on("nodoha", f"rm {marker}")
     assert f"the site shop stays on PHP {DEFAULT}" in output
-    assert "/ answers 500" in output
+    assert "/ fails with status 500 (Uncaught Error: Call to undefined function call_missing_function()" in output
     assert (list_running_versions("shop"), find_active_node()) == ({DEFAULT}, active)
 
 
