@@ -72,18 +72,21 @@ def test_site_with_awkward_content_passes_through_every_command(
     chosen, uploads = ("--site", site.name), tmp_path / "uploads.tar"
     restore = ("restore", *chosen, *CONFIRM, "--no-before")
     site.write_archive(uploads, {"awkward/folder/new": "new", "awkward/pipes/a.css": "new"})
+    import_uploads = ("import", *chosen, "--files", str(uploads))
+    refusal = sites.run(*import_uploads, code=3)
+    assert "the site has other uploads under the same names: awkward/pipes/a.css." in " ".join(refusal.split())
     commands = [
         ("backup",),
         ("drill", *chosen),
         ("export", *chosen, "--to", str(tmp_path / "export")),
-        ("import", *chosen, "--files", str(uploads)),
+        (*import_uploads, "--force"),
         ("repair", "--contents"),
         ("copy", site.name, "test", "--no-before"),
         ("clean", *chosen, *CONFIRM),
         (*restore, "--table", "plain"),
         (*restore, "--path", f"{site.upload_path}/awkward"),
     ]
-    outputs = [sites.run("status", "--recheck", code=None), *(sites.run(*command) for command in commands)]
+    outputs = [refusal, sites.run("status", "--recheck", code=None), *(sites.run(*command) for command in commands)]
     if site.source:
         with site.change_source():
             outputs.append(sites.run("update", "--site", "test"))
