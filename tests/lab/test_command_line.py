@@ -11,7 +11,7 @@ import pytest
 from lab import access
 from tests.faults.restore_points import TARGET
 from tests.lab import standin
-from tests.lab.nodes import ADDRESSES, DOCROOT, ROOT, VIP, disable_update_checks, lab, on, page, run_on_hub
+from tests.lab.nodes import ADDRESSES, DOCROOT, ROOT, VIP, disable_update_checks, lab, on, page, run_on_hub, wait_until
 from tests.lab.states import Machines
 
 pytestmark = [pytest.mark.needs("bare"), pytest.mark.any_release, pytest.mark.long]
@@ -85,5 +85,8 @@ def test_installed_webha_command_creates_a_project_and_deploys_updates_backs_up_
 
     lab("cut", "nodoha3")
     assert "2 of 3 nodes answer" in webha.run("status", exit_code=1)
-    assert "nodoha3" in webha.run("deploy", "-y", exit_code=1)
+    count_lost = "gluster pool list | grep -c Disconnected || :"
+    wait_until(lambda: {on(name, count_lost) for name in ("nodoha", "nodoha2")} == {"1"}, 90, "the loss is noticed")
+    wait_until(lambda: "<title>" in page(), 60, "the site is served")
+    assert "This run left out nodoha3" in webha.run("deploy", "-y")
     on("nodoha", f"rm -rf {TARGET}")
