@@ -59,8 +59,9 @@ GROUPS = {
         Fault("nodoha", "crm configure location likes HA_VIP 5000: nodoha2", "HA_VIP prefers nodoha2"),
         Fault("nodoha", "crm configure location never WebServer-clone -inf: nodoha3", "(never)"),
         Fault("nodoha", "crm configure rsc_ticket needs site: HA_VIP", "needs the ticket site"),
-        Fault("nodoha", "crm node standby nodoha2", "nodoha2 is in standby"),
         Fault("nodoha", "crm -F node maintenance nodoha3", "nodoha3 is in maintenance"),
+        # The standby comes last, because tasks/back.py waits until all nodes are ready to serve.
+        Fault("nodoha", "crm node standby nodoha2", "nodoha2 is in standby"),
     ),
     "stopped resources": (
         Fault("nodoha", "crm resource stop HA_VIP", "HA_VIP was stopped by an administrator"),
