@@ -63,7 +63,7 @@ def hash_site_files() -> str:
     exclusions = (
         "! -name '.*' ! -name 'settings*' ! -path './.webha-backup/*' ! -path './.webha-releases/*.sql.gz' "
         "! -path './.webha-bricks/*' "  # the comparisons of the bricks describe the machines, not the site
-        "! -path ./.webha-state/mode.json ! -path ./.webha-state/instance"  # these tell a rebuilt cluster from the old
+        "! -path './.webha-state/*'"  # nor do restore points hold the cluster's own state, such as its traffic records
     )
     return on("nodoha", f"cd {DOCROOT}; find . -type f {exclusions} -print0 | sort -z | xargs -0 sha256sum")
 
