@@ -90,5 +90,7 @@ def switch_versions(debian: int) -> None:
 def _has_other_version(data: Settings, default: str) -> bool:
     """Return True if the settings or any node give the site another PHP version than Debian's."""
     nodes = list_web_nodes()
-    found = {versions.get(data.site_name) for node in nodes for versions in (node.chosen_php, node.running_php)}
-    return bool({data.php_version, *found} - {None, default})
+    chosen = {data.php_version, *(node.chosen_php.get(data.site_name) for node in nodes)}
+    # During an upgrade of Debian, the nodes run the PHP of different releases.
+    running = {node.running_php.get(data.site_name) for node in nodes} - set(PHP_VERSIONS.values())
+    return bool((chosen | running) - {None, default})

@@ -32,6 +32,19 @@ def test_without_the_settings_no_operation_concerns_a_php_version():
     assert "Apache (main): PHP 8.5 on all nodes" in chosen.operations
 
 
+@pytest.mark.parametrize(
+    ("node", "is_switched"),
+    [
+        (WebNode("fpm", running_php={"main": "8.2"}), False),  # it still has Debian 12
+        (WebNode("fpm", running_php={"main": "8.2"}, chosen_php={"main": "8.2"}), True),
+        (WebNode("fpm", running_php={"main": "8.5"}), True),
+    ],
+)
+def test_site_returns_to_debians_php_unless_a_node_only_runs_another_debian(monkeypatch, node, is_switched):
+    monkeypatch.setattr("webha.steps.php_version.list_web_nodes", lambda: [node])
+    assert any("PHP 8.4 on all nodes" in name for name in prepare("tasks/apache.py").operations) == is_switched
+
+
 def test_package_list_that_lacks_apache_or_the_database_driver_gets_a_warning():
     (warning,) = php_packages.find_package_list_warnings(Settings({"apache_packages": ["php-soap"]}))
     assert all(word in warning for word in ("apache2", "php-mysql", "php_extensions"))
