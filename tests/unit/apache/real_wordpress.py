@@ -106,9 +106,10 @@ class WordPress:
 
     def read_entry(self, path: str) -> dict[str, Any]:
         """Return a page's entry in the store, without its body."""
-        code = "echo json_encode(['body' => ''] + unserialize(gzinflate(file_get_contents($argv[1]))));"
-        files = (self.server.store / "entries").iterdir()
-        entries = (json.loads(subprocess.check_output(["php", "-r", code, file])) for file in files)
+        code = """foreach (glob("$argv[1]/*") as $file) if ($stored = @file_get_contents($file)) // it may have expired
+            echo json_encode(['body' => ''] + unserialize(gzinflate($stored))), "\\n";"""
+        lines = subprocess.check_output(["php", "-r", code, self.server.store / "entries"]).splitlines()
+        entries = map(json.loads, lines)
         return next(entry for entry in entries if entry["request"]["REQUEST_URI"] == path)
 
     def wait_for_sweep(self) -> None:
