@@ -31,6 +31,8 @@ def test_setting_declares_the_steps_that_it_changes(planner, key):
         changed.add("drupal")
     if key == "backup_max_age":  # webha backup applies it through that step
         changed.add("backups")
+    if key == "php_settings":  # that step only checks downloaded code against it
+        changed.remove("drupal")
     declared = set(DECLARATIONS[key].steps.split()) - {"guards"}  # that step only checks
     assert declared == changed, f"{key} changes the steps {sorted(changed)}: correct its Setting(...)"
 
