@@ -23,7 +23,7 @@ echo json_encode([$post, $term, $image]);
 
 
 @pytest.mark.parametrize("is_category_deleted", [True, False])
-def test_image_of_a_category_returns_only_with_that_category(wordpress, tmp_path, is_category_deleted):  # noqa: F811
+def test_image_of_a_category_returns_only_with_that_category(wordpress, tmp_path, is_category_deleted):  # noqa: F811 (fixture)
     script = tmp_path / "posts.php"
     script.write_text(render.render("wordpress/posts.php.j2", core="", prefix=RESULT_PREFIX))
     environment = os.environ | {"CONTENT": str(tmp_path), "PUBLISHER": "https://127.0.0.1"}
