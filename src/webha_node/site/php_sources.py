@@ -73,12 +73,12 @@ def _list_unprotected_patterns(text: str) -> Iterator[str]:
     if "\0" in text or htaccess_syntax.has_unclear_denial(text):
         yield ""
     skipped = {line for guard in htaccess_syntax.list_corrections(text) for line in htaccess.split_lines(guard)}
-    yield from (section for section, line in _iter_lines(corrected) if line in skipped and _DENIAL.match(line))
+    yield from (section for section, line in iter_lines(corrected) if line in skipped and _DENIAL.match(line))
 
 
 def list_handler_patterns(text: str) -> Iterator[str]:
     """Yield a pattern for the file names in each directive that chooses PHP or CGI."""
-    for section, line in _iter_lines(text):
+    for section, line in iter_lines(text):
         directive, arguments = _split_words(line)
         if directive in ("addhandler", "addtype") and arguments and re.search("php|cgi", arguments[0].lower()):
             yield from (rf"(?i)\.{re.escape(suffix.lstrip('.'))}(\.|$)" for suffix in arguments[1:])
@@ -86,7 +86,7 @@ def list_handler_patterns(text: str) -> Iterator[str]:
             yield section
 
 
-def _iter_lines(text: str) -> Iterator[tuple[str, str]]:
+def iter_lines(text: str) -> Iterator[tuple[str, str]]:
     """Yield a pattern for the file names to which a line applies, and that line."""
     section = ""  # matches every name
     for line in htaccess.split_lines(text):

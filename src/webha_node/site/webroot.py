@@ -22,6 +22,7 @@ from webha_node.site import (
     htaccess_syntax,
     layout,
     php_sources,
+    skipped_sections,
     writable,
 )
 from webha_node.system.files import hold_local_lock, read_text_or_empty, write_atomically
@@ -92,7 +93,7 @@ def _adapt_htaccess(root: Path, release: str, targets: dict[str, Path]) -> dict[
     # New code with such mistakes is refused. In a release that has them, a denial must apply without closing the site.
     original = htaccess_syntax.correct_guards(htaccess_syntax.convert_to_utf8(read_text_or_empty(path))) if path else ""
     template = read_text_or_empty(served_dir / htaccess.DRUPAL_TEMPLATE)
-    text = htaccess.adapt_top_level_file(original, template, app)
+    text = htaccess.adapt_top_level_file(original + skipped_sections.build_denials(original, targets), template, app)
     if text is None:
         return others
     copy = layout.get_local_dir(root) / HTACCESS_COPIES_NAME / release

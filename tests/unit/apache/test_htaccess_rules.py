@@ -10,6 +10,7 @@ from webha.apache.manifest import STATUS_HTPASSWD_PATH
 from webha.ground.render import render
 from webha_node.site.apps import PHP, WORDPRESS
 from webha_node.site.htaccess import adapt_top_level_file
+from webha_node.site.skipped_sections import build_denials
 
 from ..prepared import SECRETS
 from .real_server import needs_apache, run_apache
@@ -131,6 +132,32 @@ def test_custom_htaccess_rules_cannot_open_protected_files(site, path):
     site.publish("wp-content/plugins/a/.htaccess", "RewriteEngine Off\n<Files *>\nRequire all granted\n</Files>\n")
     site.publish(path, "content")
     assert site.ask(f"/{path}")[0] == 403
+
+
+@pytest.mark.parametrize(
+    ("rules", "closed"),
+    [
+        ("<Directory /home/me/www/paid/>\nRequire all denied\n</Directory>", ["paid/a.css", "paid/b c/a.pdf"]),
+        ('<Directory "/var/www/paid/b c">\r\nDeny from all\r\n</Directory>', ["paid/b c/a.pdf"]),
+        ("<Directory /srv/www/wp-content/*/paid>\nRequire valid-user\n</Directory>", [f"{UPLOADS}/paid/a.pdf"]),
+        ("<Directory /srv/www>\n<Files *.css>\nRequire all denied\n</Files>\n</Directory>", ["paid/a.css"]),
+        ("<Location /paid>\n<FilesMatch \\.pdf$>\nDeny from all\n</FilesMatch>\n</Location>", ["paid/b c/a.pdf"]),
+        ('<LocationMatch "^/paid-(for|up)">\nRequire ip 192.0.2.1\n</LocationMatch>', ["paid-for.pdf"]),
+        ('<DirectoryMatch "^/srv/www/paid/b.c/">\nRequire all denied\n</DirectoryMatch>', ["paid/b c/a.pdf"]),
+        ('<Directory ~ "/uploads/paid">\nRequire all denied\n</Directory>', [f"{UPLOADS}/paid/a.pdf"]),
+        ("<Directory />\nRequire all denied\n</Directory>\n<Location /paid>\nRequire all granted\n</Location>", []),
+        ("<LocationMatch (paid>\nRequire all denied\n</LocationMatch>", []),
+    ],
+)
+def test_denial_in_a_section_that_apache_skips_closes_its_files_but_not_the_site(server, rules, closed):
+    paths = ["paid/a.css", "paid/b c/a.pdf", "paid-for.pdf", f"{UPLOADS}/paid/a.pdf"]
+    for path in paths:
+        server.publish(path, "content")
+    text = f"{STANDARD_RULES}{rules}{build_denials(rules, ['paid', 'wp-content'])}"
+    server.publish(".htaccess", adapt_top_level_file(text, "", WORDPRESS))
+    statuses = {path: server.ask(f"//./{path}".replace(" ", "%20"))[0] for path in ("", *paths)}
+    (server.root / ".htaccess").unlink()
+    assert statuses == dict.fromkeys(("", *paths), 200) | dict.fromkeys(closed, 403)
 
 
 def test_apache_applies_the_htaccess_rules_in_a_wordpress_plugin_folder(server):
