@@ -3,7 +3,7 @@
 import time
 
 from webha_node.system import maintenance
-from webha_node.system.attributes import MAINTENANCE_ATTRIBUTE
+from webha_node.system.attributes import MAINTENANCE_ATTRIBUTE, MAX_READY_SCORE, READY_ATTRIBUTE, query_all_nodes
 from webha_node.upkeep import drain, health, pacemaker, packages, page_check, pool, services
 from webha_node.upkeep.values import UpkeepError, UpkeepRefusedError, Values
 
@@ -51,16 +51,15 @@ def return_to_service(values: Values) -> str:
     packages.remove_managed_policy_rc_d()  # left behind if an upgrade was killed
     services.start_inactive_units(values)
     pool.restart_glusterd_until_accepted()
-    absent_nodes = list_absent_nodes(values)
     health.wait_until_no_problems(
-        lambda: health.find_cluster_problems(values, absent_nodes, serving=False),
+        lambda: health.find_cluster_problems(values, list_unready_nodes(values), serving=False),
         HEAL_TIMEOUT_SECONDS,
         f"{values.name} to be healthy",
     )
     for lifetime in (pacemaker.PERMANENT, pacemaker.UNTIL_REBOOT):
         pacemaker.delete_node_attribute(values.name, pacemaker.STANDBY_ATTRIBUTE, lifetime)
     health.wait_until_no_problems(
-        lambda: health.find_cluster_problems(values, absent_nodes),
+        lambda: health.find_cluster_problems(values, list_unready_nodes(values)),
         READY_TIMEOUT_SECONDS,
         f"{values.name} to be ready to serve",
     )
@@ -71,8 +70,11 @@ def return_to_service(values: Values) -> str:
     return ""
 
 
-def list_absent_nodes(values: Values) -> list[str]:
-    """Return the other nodes that are in standby or offline."""
+def list_unready_nodes(values: Values) -> list[str]:
+    """Return the other nodes that cannot serve. This node does not wait for them, since the site may need it now."""
     status = pacemaker.query_status()
-    others = [name for name in values.nodes if name != values.name]
-    return [] if status is None else [node for node in others if node in status.standby or node not in status.online]
+    if status is None:
+        return []
+    scores = query_all_nodes(READY_ATTRIBUTE, pacemaker.COMMAND_TIMEOUT_SECONDS)
+    ready = {name for name in status.online - status.standby if scores.get(name) == str(MAX_READY_SCORE)}
+    return [name for name in values.nodes if name != values.name and name not in ready]
