@@ -84,7 +84,7 @@ SECTIONS = {
             scope=Scope(is_emergency=True, nodes=NeededNodes.NONE),
         ),
         TaskCommand(
-            "alert", "Send a test alert from each node.", scope=Scope(("alert_*", "site_mail_*"), allows_eviction=True)
+            "alert", "Send a test alert from each node.", scope=_MAJORITY._replace(inputs=("alert_*", "site_mail_*"))
         ),
     ),
     "Site": (
