@@ -52,7 +52,7 @@ if context.is_cluster_node():
         requested_site = preflight.require_clear_restore(data, requested_site, is_partial=is_partial)
     context.get_run().restored_site = requested_site
     if context.is_first_node():
-        restore_plan.plan_restore(data, requested_site, options)
+        restore_plan.plan_restore(data, requested_site, options, has_current_programs=deployment.has_current_programs())
 
 if is_full_restore:
     include_steps(list_steps(needs_site=False))

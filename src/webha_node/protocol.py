@@ -428,6 +428,15 @@ class Restore(BackupRequest, verb="restore"):
         return {"part": "" if self.part == "all" else self.part, "table": self.table, "path": self.path}
 
 
+class CheckRestore(BackupRequest, verb="check-restore"):
+    """Fail if the point lacks the table or the path of a :class:`Restore`. This changes nothing."""
+
+    point: str
+    table: str
+    path: str
+    until: str
+
+
 class CheckRestorePoint(BackupRequest, verb="check-point"):
     """Fail unless the site has a restore point, from before ``until`` if that is given."""
 

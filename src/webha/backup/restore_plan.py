@@ -11,23 +11,26 @@ from pyinfra.context import host
 
 from webha.backup import decisions, listing
 from webha.backup.facts import RepositoryListing
-from webha.run import context
+from webha.run import context, fact_cache
 from webha.run.pyinfra_patches import get_cli_parameter
 from webha.run.refusal import RunRefusedError
+from webha.run.remote import NodeRefusedError, NodeRunner
 from webha.run.summary import add_final_note
 from webha.settings.further_sites import ALL_SITES
 from webha.settings.schema import Settings
 from webha.site.facts import SiteInstallation
 from webha_node.backup import restore, selection
 from webha_node.backup.repository import BackupRefusedError, RestorePoint
-from webha_node.protocol import Restore
+from webha_node.protocol import CheckRestore, Restore
 from webha_node.site.model import Site
 from webha_node.system.hints import TaskHint
 
 _MAX_NEWER_POINTS = 10
 
 
-def plan_restore(data: Settings, requested_site: object, options: Mapping[str, Any]) -> None:
+def plan_restore(
+    data: Settings, requested_site: object, options: Mapping[str, Any], *, has_current_programs: bool
+) -> None:
     """Show what a restore will do while the run is prepared, and stop the run if it lacks a point or a confirmation.
 
     Nodes that cannot read the target yet, such as bare ones, get their plan when the operation runs.
@@ -39,6 +42,9 @@ def plan_restore(data: Settings, requested_site: object, options: Mapping[str, A
         is_announced = all(announce_restore(site, request, data.repository, data.cluster_name) for site in sites)
     except BackupRefusedError as error:
         raise RunRefusedError(f"nothing was changed: {error}") from error
+    if get_cli_parameter("dry") and is_announced and (request.table or request.path) and has_current_programs:
+        for site in sites:
+            _require_selected_data(site, request)
     if data.confirm == data.cluster_name or request.part == "settings" or get_cli_parameter("dry"):
         return
     if not is_announced and context.is_command_run():
@@ -54,6 +60,16 @@ def plan_restore(data: Settings, requested_site: object, options: Mapping[str, A
             )
         warning = f"this replaces {restore.describe_selection(request)}"
         raise PyinfraError(decisions.request_confirmation(warning, data.cluster_name, saves_first=data.before))
+
+
+def _require_selected_data(site: Site, request: Restore) -> None:
+    """Let a node look for the table or the path. A real run does that just before it replaces them."""
+    check = CheckRestore(request.point, request.table, request.path, request.until)
+    try:
+        with fact_cache.read_only():
+            NodeRunner(root=site.root).call_program(host.name, check)
+    except NodeRefusedError as error:
+        raise RunRefusedError(f"nothing was changed: {error}") from error
 
 
 def announce_restore(site: Site, request: Restore, target: str | None, cluster: str) -> str:

@@ -115,6 +115,11 @@ def get_node_keys() -> keys.NodeCertificate:
     return context.call_or_abort(keys.get_or_issue_node_certificate, node, cluster, is_deploy)
 
 
+def has_current_programs() -> bool:
+    """Return True if the nodes' programs are of this version. A dry run does not install them."""
+    return all(deployment.version == get_package_version() for deployment in _get_keeper().deployments.values())
+
+
 def has_expired_certificates() -> bool:
     """Return True if a certificate between the nodes has expired."""
     use_live_secrets()

@@ -121,6 +121,10 @@ def run_restore(values: Values, **options: Any) -> None:
         locks.update_backup_state(Path(values.root), begun=target, restored_at=time.time())
 
 
+def check_restore(values: Values, **options: Any) -> None:
+    restore.require_selected_data(values, protocol.Restore(**options))
+
+
 def run_immediate_drill(values: Values) -> None:
     """Test the newest restore point on this node now; see :mod:`webha_node.backup.drill`."""
     with locks.hold_lock(locks.DRILL, Path(values.root)):
@@ -136,6 +140,7 @@ ACTIONS: dict[type[protocol.BackupRequest], Callable[..., None]] = {
     protocol.CheckRepository: print_repository_exists,
     protocol.ListRestorePoints: print_restore_points,
     protocol.Restore: run_restore,
+    protocol.CheckRestore: check_restore,
     protocol.CheckRestorePoint: restore.require_restore_point,
     protocol.SaveBinlogs: binlog.run_scheduled_binlog_backup,
     protocol.RunDrill: run_immediate_drill,

@@ -111,10 +111,7 @@ def restore_from_repository(values: Values, request: Restore) -> None:
     earlier_point = earlier.saved_point if earlier and earlier.part == request.part else ""
     with hold_backup_lock(values), lock_releases(root):
         _require_complete_result(values, request)
-        if request.path:
-            with suppress(layout.LayoutError):  # without the code, the path is taken as it is
-                app = importer.detect_current_app(root)
-                request = replace(request, path=file_restore.locate_on_volume(request.path, root, app))
+        request = _locate_path(request, root)
         remove_abandoned_scratch()
         with use_scratch_dir(RESTORE_DIR):
             extracted = extract_point(values, request)
@@ -126,6 +123,27 @@ def restore_from_repository(values: Values, request: Restore) -> None:
         print(f"that point's database and files are from different moments: {extracted.backup_record.why}")
     for note in notes:
         print(note)
+
+
+def require_selected_data(values: Values, request: Restore) -> None:
+    """Raise BackupError if the request's table or path cannot be restored from its point."""
+    root = values.staging_area.root
+    request = _locate_path(request, root)
+    with hold_backup_lock(values), use_scratch_dir(RESTORE_DIR):
+        extracted = extract_point(values, request)
+        if request.path:
+            path = file_restore.normalize_docroot_path(request.path)
+            file_restore.require_restorable_path(extracted.files / path, root / path)
+        else:
+            table_restore.extract_table(extracted.dump, request.table)
+
+
+def _locate_path(request: Restore, root: Path) -> Restore:
+    if request.path:
+        with suppress(layout.LayoutError):  # without the code, the path is taken as it is
+            app = importer.detect_current_app(root)
+            return replace(request, path=file_restore.locate_on_volume(request.path, root, app))
+    return request
 
 
 def extract_point(values: Values, request: Restore) -> ExtractedPoint:
