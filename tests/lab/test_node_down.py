@@ -63,11 +63,12 @@ def test_backup_restore_of_a_file_and_rollback_work_while_a_node_is_down_and_tha
         assert "has no table misspelt" in nodes.expect_refusal(*dry_restore, "--data", "table=misspelt")
         assert nodes.on("nodoha2", f"cat {nodes.DOCROOT}/{UPLOAD}") == "after"
         nodes.converge("tasks/restore.py", *TARGET_OPTIONS, *CONFIRM, *selection)
-        nodes.converge("tasks/rollback.py", *TARGET_OPTIONS)
+        assert nodes.on("nodoha2", f"cat {nodes.DOCROOT}/{UPLOAD}") == "before"
         assert (
             "This run left out nodoha"
             in nodes.converge("tasks/restore.py", *TARGET_OPTIONS, *CONFIRM, *selection[:2]).text
         )
+        nodes.converge("tasks/rollback.py", *TARGET_OPTIONS)
     finally:
         recipients.leave()
         nodes.lab("boot", "nodoha")
