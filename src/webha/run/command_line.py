@@ -32,6 +32,7 @@ def configure() -> None:
             logger.warning("Warning: %s, %s", path, warning)
     hints.set_inventory(get_cli_parameter("inventory") or hints.DEFAULT_INVENTORY)
     pyinfra_patches.accept_byte_order_marks()
+    pyinfra_patches.parse_group_data_once()
     pyinfra_patches.install_fast_introspection()
     config.FAIL_PERCENT, config.CONNECT_TIMEOUT = login.get_fail_percent(), login.LOGIN_TIMEOUT_SECONDS
     if _needs_nodes():

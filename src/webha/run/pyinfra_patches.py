@@ -121,7 +121,8 @@ _HOST_METHODS = (
     Patch("pyinfra.api.host", "rsync", "(self, *args, **kwargs)", "Host"),
 )
 
-# Patches that only affect output.
+# Patches that only affect speed or output.
+_FIND_IMPORTED_NAMES = Patch("pyinfra_cli.inventory", "_get_imported_names", "(filename)")
 _LOG_AND_TABLES = (
     Patch("pyinfra_cli.cli", "setup_logging", "(log_level, other_log_level=None)"),
     Patch("pyinfra_cli.cli", "print_meta", "(state)"),
@@ -175,6 +176,19 @@ def _open_python_file(filename: str, **_options: str) -> StringIO:
     return StringIO(read_user_text(Path(filename)))
 
 
+def parse_group_data_once() -> None:
+    """Keep pyinfra from parsing a group data file again for each of its settings, which takes over half a second."""
+    with suppress(PyinfraError):
+        _FIND_IMPORTED_NAMES.wrap(
+            lambda original, file: _call_once_per_content(original, file, Path(file).read_bytes())
+        )
+
+
+@cache
+def _call_once_per_content(function: Callable[[str], Any], file: str, _content: bytes) -> Any:
+    return function(file)
+
+
 def load_inventory(file: str, texts: Mapping[str, str]) -> tuple[Inventory, dict[str, Any]]:
     """Load an inventory outside a run. Also return the values of the ``--data`` options ``texts``."""
     # Importing pyinfra_cli makes gevent patch the standard library, which takes long and is needed only for a run.
@@ -184,6 +198,7 @@ def load_inventory(file: str, texts: Mapping[str, str]) -> tuple[Inventory, dict
     finally:
         monkey.patch_all = patch_all
     accept_byte_order_marks()
+    parse_group_data_once()
     overrides = {key: _get_attribute("pyinfra_cli.util", "parse_cli_arg")(text) for key, text in texts.items()}
     with ctx_state.use(State()):
         make_inventory = _get_attribute("pyinfra_cli.inventory", "make_inventory")

@@ -1,6 +1,7 @@
 """The single module that touches pyinfra's internals."""
 
 # ruff: noqa: ARG001, ARG005  # the stand-ins for pyinfra's functions are there for their signatures
+import ast
 import inspect
 import os
 import re
@@ -149,6 +150,18 @@ def test_pyinfra_speed_patches_leave_a_function_alone_if_other_code_has_already_
     assert (util.stack, util.getframeinfo) == (list, pyinfra_patches.get_frame_location)
     assert arguments.all_global_arguments() == arguments.all_global_arguments() == expected_arguments
     assert arguments.get_type_hints.cache_info().hits == 1
+
+
+def test_group_data_is_parsed_once_for_all_its_settings_and_again_after_an_edit(tmp_path, monkeypatch):
+    (tmp_path / "inventory.py").write_text("nodes = ['web1']\n")
+    (tmp_path / "group_data").mkdir()
+    parsed, parse = [], ast.parse
+    monkeypatch.setattr(ast, "parse", lambda text, *rest, **names: parsed.append(text) or parse(text, *rest, **names))
+    monkeypatch.chdir(tmp_path)
+    for text, names in (("import os\na = b = 1\n", {"a", "b"}), ("import os as a\nos = b = 1\n", {"os", "b"})):
+        (tmp_path / "group_data/all.py").write_text(text)
+        inventory, _ = pyinfra_patches.load_inventory("inventory.py", {})
+        assert (set(inventory.get_data()), parsed.count(text)) == (names, 1)
 
 
 def test_only_the_patches_module_uses_pyinfras_internals():
