@@ -13,7 +13,7 @@ from .table_nodes import DRUSH_OUTPUT, REASON, Fault
 
 COMMAND_BY_NAME = {command.name: command for command in COMMANDS}
 # Only their start is simulated.
-PARTLY_SIMULATED = ("import", "update", "patch", "export", "clean", "copy", "promote", "undelete", "drill")
+PARTLY_SIMULATED = ("alert", "import", "update", "patch", "export", "clean", "copy", "promote", "undelete", "drill")
 SINGLE_SURVIVOR = "this task is for a single surviving node"
 
 
