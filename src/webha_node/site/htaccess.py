@@ -4,7 +4,8 @@ Apache applies :data:`CODE_DIRECTIVES` and access rules (templates/apache/webha-
 """
 
 import re
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
+from fnmatch import translate
 from posixpath import dirname
 
 from webha_node.site.apps import PHP, WORDPRESS, App
@@ -149,3 +150,21 @@ def split_lines(text: str) -> list[str]:
     """Return the lines that are not empty or comments, with continuations joined and single spaces."""
     lines = (" ".join(line.split()) for line in re.sub(r"\\\r?\n", " ", text).split("\n"))
     return [line for line in lines if line and line[0] != "#"]
+
+
+def iter_lines(text: str) -> Iterator[tuple[str, str]]:
+    """Yield a pattern for the file names to which a line applies, and that line."""
+    section = ""  # matches every name
+    for line in split_lines(text):
+        directive, arguments = split_words(line)
+        if directive in ("<files", "<filesmatch") and arguments:
+            section = f"^{translate(arguments[0])}" if (directive, len(arguments)) == ("<files", 1) else arguments[-1]
+        elif directive.startswith("</files"):
+            section = ""
+        else:
+            yield section, line
+
+
+def split_words(line: str) -> tuple[str, list[str]]:
+    directive, *arguments = (word.strip("\"'") for word in line.removesuffix(">").split() or [""])
+    return directive.lower(), arguments

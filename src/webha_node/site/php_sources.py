@@ -8,7 +8,6 @@ import os
 import re
 import shutil
 from collections.abc import Iterator
-from fnmatch import translate
 from pathlib import Path
 
 from webha_node.site import htaccess, htaccess_syntax, layout
@@ -73,35 +72,18 @@ def _list_unprotected_patterns(text: str) -> Iterator[str]:
     if "\0" in text or htaccess_syntax.has_unclear_denial(text):
         yield ""
     skipped = {line for guard in htaccess_syntax.list_corrections(text) for line in htaccess.split_lines(guard)}
-    yield from (section for section, line in iter_lines(corrected) if line in skipped and _DENIAL.match(line))
+    lines = htaccess.iter_lines(corrected)
+    yield from (section for section, line in lines if line in skipped and _DENIAL.match(line))
 
 
 def list_handler_patterns(text: str) -> Iterator[str]:
     """Yield a pattern for the file names in each directive that chooses PHP or CGI."""
-    for section, line in iter_lines(text):
-        directive, arguments = _split_words(line)
+    for section, line in htaccess.iter_lines(text):
+        directive, arguments = htaccess.split_words(line)
         if directive in ("addhandler", "addtype") and arguments and re.search("php|cgi", arguments[0].lower()):
             yield from (rf"(?i)\.{re.escape(suffix.lstrip('.'))}(\.|$)" for suffix in arguments[1:])
         elif directive in ("sethandler", "forcetype") and arguments and re.search("php|cgi", arguments[0].lower()):
             yield section
-
-
-def iter_lines(text: str) -> Iterator[tuple[str, str]]:
-    """Yield a pattern for the file names to which a line applies, and that line."""
-    section = ""  # matches every name
-    for line in htaccess.split_lines(text):
-        directive, arguments = _split_words(line)
-        if directive in ("<files", "<filesmatch") and arguments:
-            section = f"^{translate(arguments[0])}" if (directive, len(arguments)) == ("<files", 1) else arguments[-1]
-        elif directive.startswith("</files"):
-            section = ""
-        else:
-            yield section, line
-
-
-def _split_words(line: str) -> tuple[str, list[str]]:
-    directive, *arguments = (word.strip("\"'") for word in line.removesuffix(">").split() or [""])
-    return directive.lower(), arguments
 
 
 def _is_match(pattern: str, name: str) -> bool:

@@ -6,7 +6,7 @@ Apache skips those sections in a .htaccess. New code with one is refused, so onl
 import re
 from collections.abc import Container
 
-from webha_node.site import htaccess, php_sources
+from webha_node.site import htaccess
 
 _SECTION_START = re.compile(r"<(directory|location)(match| ~)? [\"']?([^\"]+?)[\"']? ?>", re.IGNORECASE)
 _ABSOLUTE_PATTERN = re.compile(r"\^|/(var|srv|home|usr|opt)/")
@@ -19,7 +19,7 @@ def build_denials(text: str, top_names: Container[str]) -> str:
     ``top_names`` are the entries of the docroot, by which a folder is recognised in another server's path.
     """
     rules, urls = [], None
-    for files, line in php_sources.iter_lines(text):
+    for files, line in htaccess.iter_lines(text):
         if section := _SECTION_START.fullmatch(line):
             urls = _build_url_pattern(section, top_names)
         elif _SECTION_END.match(line):

@@ -71,6 +71,12 @@ def test_denial_in_an_existing_top_level_htaccess_applies_despite_its_encoding_o
     assert read_served_file(".htaccess").startswith(applied)
 
 
+def test_denial_in_a_location_section_of_an_existing_top_level_htaccess_becomes_a_rule_that_apache_applies(root):
+    (layout.LOCAL_RELEASES_DIR / LOCAL / ".htaccess").write_text("<Location /paid>\nRequire all denied\n</Location>\n")
+    webroot.update_document_root(root)
+    assert 'RedirectMatch 403 "^/paid(/|$)"' in read_served_file(".htaccess")
+
+
 def test_user_added_file_in_the_docroot_is_served_and_overrides_the_deployed_file_of_the_same_name(root):
     webroot.update_document_root(root)
     assert read_served_file("robots.txt") == f"{LOCAL} robots.txt"
