@@ -34,17 +34,28 @@ def find_cluster_problems(
     if status is None:
         return ["Pacemaker does not answer"]
     return [
-        *find_node_problems(
-            values,
-            status,
-            attributes.query_all_nodes(attributes.READY_ATTRIBUTE, pacemaker.COMMAND_TIMEOUT_SECONDS)
-            if serving
-            else None,
-            {*without, *apart},
-        ),
+        *find_node_problems(values, status, _query_ready_scores() if serving else None, {*without, *apart}),
         *find_database_problems(values, without),
         *find_volume_problems(values, without),
     ]
+
+
+def find_problems_among_ready_nodes(values: Values, *, serving: bool = True) -> list[str]:
+    """Like ``find_cluster_problems``, but ignore the other nodes that cannot serve: the site may need this one now."""
+    status = pacemaker.query_status()
+    if status is None:
+        return ["Pacemaker does not answer"]
+    scores = _query_ready_scores()
+    unready = [name for name in values.nodes if name != values.name and _describe_unready_node(name, status, scores)]
+    return [
+        *find_node_problems(values, status, scores if serving else None, unready),
+        *find_database_problems(values, unready),
+        *find_volume_problems(values, unready),
+    ]
+
+
+def _query_ready_scores() -> dict[str, str]:
+    return attributes.query_all_nodes(attributes.READY_ATTRIBUTE, pacemaker.COMMAND_TIMEOUT_SECONDS)
 
 
 def find_node_problems(
@@ -55,16 +66,18 @@ def find_node_problems(
     If ``ready`` gives each node's readiness attribute, nodes that are in standby or not ready are reported too.
     """
     messages = [] if status.quorate else ["the cluster has no quorum"]
-    for name in values.nodes:
-        if name in without:
-            continue
-        if name not in status.online:
-            messages.append(f"{name} is not online")
-        elif ready is not None and name in status.standby:
-            messages.append(f"{name} is in standby")
-        elif ready is not None and ready.get(name) != str(attributes.MAX_READY_SCORE):
-            messages.append(f"{name} is not ready to serve")
-    return messages
+    problems = (_describe_unready_node(name, status, ready) for name in values.nodes if name not in without)
+    return messages + [problem for problem in problems if problem]
+
+
+def _describe_unready_node(name: str, status: pacemaker.PacemakerStatus, ready: dict[str, str] | None) -> str:
+    if name not in status.online:
+        return f"{name} is not online"
+    if ready is not None and name in status.standby:
+        return f"{name} is in standby"
+    if ready is not None and ready.get(name) != str(attributes.MAX_READY_SCORE):
+        return f"{name} is not ready to serve"
+    return ""
 
 
 def find_database_problems(values: Values, without: Collection[str]) -> list[str]:

@@ -3,7 +3,7 @@
 import time
 
 from webha_node.system import maintenance
-from webha_node.system.attributes import MAINTENANCE_ATTRIBUTE, MAX_READY_SCORE, READY_ATTRIBUTE, query_all_nodes
+from webha_node.system.attributes import MAINTENANCE_ATTRIBUTE
 from webha_node.upkeep import drain, health, pacemaker, packages, page_check, pool, services
 from webha_node.upkeep.values import UpkeepError, UpkeepRefusedError, Values
 
@@ -52,14 +52,14 @@ def return_to_service(values: Values) -> str:
     services.start_inactive_units(values)
     pool.restart_glusterd_until_accepted()
     health.wait_until_no_problems(
-        lambda: health.find_cluster_problems(values, list_unready_nodes(values), serving=False),
+        lambda: health.find_problems_among_ready_nodes(values, serving=False),
         HEAL_TIMEOUT_SECONDS,
         f"{values.name} to be healthy",
     )
     for lifetime in (pacemaker.PERMANENT, pacemaker.UNTIL_REBOOT):
         pacemaker.delete_node_attribute(values.name, pacemaker.STANDBY_ATTRIBUTE, lifetime)
     health.wait_until_no_problems(
-        lambda: health.find_cluster_problems(values, list_unready_nodes(values)),
+        lambda: health.find_problems_among_ready_nodes(values),
         READY_TIMEOUT_SECONDS,
         f"{values.name} to be ready to serve",
     )
@@ -68,13 +68,3 @@ def return_to_service(values: Values) -> str:
         raise UpkeepError(problem)
     pacemaker.delete_node_attribute(values.name, MAINTENANCE_ATTRIBUTE)
     return ""
-
-
-def list_unready_nodes(values: Values) -> list[str]:
-    """Return the other nodes that cannot serve. This node does not wait for them, since the site may need it now."""
-    status = pacemaker.query_status()
-    if status is None:
-        return []
-    scores = query_all_nodes(READY_ATTRIBUTE, pacemaker.COMMAND_TIMEOUT_SECONDS)
-    ready = {name for name in status.online - status.standby if scores.get(name) == str(MAX_READY_SCORE)}
-    return [name for name in values.nodes if name != values.name and name not in ready]
