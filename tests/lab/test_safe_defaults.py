@@ -104,7 +104,9 @@ def test_point_of_the_live_site_is_refused_for_staging_without_advice_to_restore
 ) -> None:
     point_id = re.findall(r"restore point ([0-9a-f]{8,})", sites.run("backup", "--site", sites.original))[-1]
     refusal = sites.run("restore", "--site", "test", "--point", point_id, *CONFIRM, code=3)
-    assert f"Do not restore {sites.original}" in " ".join(refusal.split())
+    advice = " ".join(refusal.partition("nothing was changed")[2].split())
+    assert f"run webha copy {sites.original} test --point {point_id[:8]}" in advice
+    assert "webha restore" not in advice
 
 
 def test_cron_job_ends_when_its_node_is_no_longer_active(sites: HostedSites, code: Path) -> None:
