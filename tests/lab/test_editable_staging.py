@@ -120,7 +120,12 @@ def published() -> Iterator[Path]:
 
 
 @pytest.fixture(scope="module")
-def cluster(published: Path, tmp_path_factory: pytest.TempPathFactory) -> Cluster:  # noqa: ARG001 (needed before)
+def cluster(
+    published: Path,  # noqa: ARG001 (needed before)
+    tmp_path_factory: pytest.TempPathFactory,
+    request: pytest.FixtureRequest,
+) -> Iterator[Cluster]:
+    machines = None if FOLDER else request.getfixturevalue("machines")
     if FOLDER:
         cluster = Cluster(Path(FOLDER))
     else:
@@ -136,7 +141,9 @@ def cluster(published: Path, tmp_path_factory: pytest.TempPathFactory) -> Cluste
     nodes.everywhere(f"echo {GATEWAY} api.wordpress.org >> /etc/hosts; systemctl start webha-staging@test")
     (cluster.source / "wp-content/mu-plugins").mkdir(exist_ok=True)
     (cluster.source / "wp-content/mu-plugins/publishers.php").write_text(REDIRECTING_PLUGIN)
-    return cluster
+    yield cluster
+    if machines:
+        machines.state = None  # no other module expects a second site
 
 
 def test_changes_from_wp_admin_survive_a_power_cut_and_exactly_those_go_live(
