@@ -42,12 +42,16 @@ class RestServer:
 
 
 @contextmanager
-def run_rest_server(folder: Path, address: str, prefix: Sequence[str] = ()) -> Iterator[RestServer]:
+def run_rest_server(
+    folder: Path, address: str, prefix: Sequence[str] = (), *, is_append_only: bool = True
+) -> Iterator[RestServer]:
     """Run the server on a free port. ``prefix`` is a command that enters a network namespace."""
     openssl = read_recipe(r"openssl req .*").replace("DNS:backup.example.org", f"IP:{address}")
     subprocess.run(openssl.split(), cwd=folder, check=True, capture_output=True)
     subprocess.run(["htpasswd", "-ciB", "users.htpasswd", USER], input=PASSWORD.encode(), cwd=folder, check=True)
     options = read_recipe(r'ARGS="(.*)"').replace("/etc/restic-rest-server/", "").split()
+    if not is_append_only:
+        options.remove("--append-only")
     command = [*prefix, "restic-rest-server", "--path", "points", "--listen", f"{address}:0", *options]
     log = folder / "server.log"
     with log.open("w") as output, subprocess.Popen(command, cwd=folder, stdout=output, stderr=output) as process:

@@ -1,15 +1,25 @@
-"""Restore points stored on an SFTP server and in shared folders."""
+"""Restore points stored on an SFTP server, on a REST server and in shared folders."""
 
+import os
+import re
+import subprocess
 from collections.abc import Iterator
+from pathlib import Path
+from shlex import quote
 
 import pytest
 
+from lab import network
+from lab.layout import GATEWAY
 from tests.faults.restore_points import TARGET, TARGET_OPTIONS
 from tests.lab.nodes import ADDRESSES, DOCROOT, ROOT, converge, everywhere, expect_refusal, on
 from tests.lab.restorepoints import parse_restore_point_id, provide_backup_target, status
+from tests.rest_server import NEEDS_REST_SERVER, PASSWORD, run_rest_server
+from webha.secrets.credentials import write_secret_file
 
 pytestmark = [pytest.mark.needs("deployed"), pytest.mark.any_release]
 HASH_CREDENTIALS = "sha256sum /etc/webha/backup.*"
+SECRETS_DIR, NEW_PASSWORD = ROOT / "secrets", "it's a $new one #1"
 
 
 _backup_target = pytest.fixture(scope="module", autouse=True)(provide_backup_target)
@@ -31,7 +41,30 @@ def sftp_options() -> Iterator[tuple[str, ...]]:
     on("nodoha3", f"userdel keeper; rm -rf {home}")
 
 
-def test_sftp_backup_fails_with_wrong_ssh_keys_and_its_repository_also_opens_with_a_second_password(
+@pytest.fixture
+def old_password() -> Iterator[str]:
+    """The backup password, which is written back afterwards for the module's other repositories."""
+    password = (SECRETS_DIR / "backup_password").read_text().strip()
+    yield password
+    (SECRETS_DIR / "backup_password").write_text(f"{password}\n")
+
+
+def change_password_on_a_node() -> None:
+    """Run the commands that docs/secrets.md shows."""
+    commands = "; ".join(re.findall(r"(?m)^NODE\$ (.*)", (ROOT / "docs/secrets.md").read_text()))
+    on("nodoha", f"echo {quote(NEW_PASSWORD)} | ({commands}) && rm -rf /root/.cache/restic")
+
+
+def check_that_a_deploy_adopts_the_new_password(options: tuple[str, ...]) -> None:
+    (SECRETS_DIR / "backup_password").write_text(f"{NEW_PASSWORD}\n")
+    converge("deploy.py", *options)
+    converge("tasks/drill.py", *options)
+    assert parse_restore_point_id(converge("tasks/backup.py", *options)) in str(status(options))
+    assert status(options)["healthy"]
+
+
+@pytest.mark.usefixtures("old_password")
+def test_sftp_backup_fails_with_wrong_ssh_keys_and_its_second_password_survives_a_change_of_the_first(
     sftp_options: tuple[str, ...],
 ) -> None:
     data = (*sftp_options, "--data", "backup_second_password=True")
@@ -54,13 +87,15 @@ def test_sftp_backup_fails_with_wrong_ssh_keys_and_its_repository_also_opens_wit
     assert converge("tasks/backups.py", *data).converged
     converge("tasks/drill.py", *data)
     assert status(data)["healthy"]
+    change_password_on_a_node()
+    check_that_a_deploy_adopts_the_new_password(data)
     second_password = (ROOT / "secrets/backup_second_password").read_text().strip()
     output = on(
         "nodoha3",
         f"RESTIC_PASSWORD={second_password} restic -r /srv/keeper/points snapshots --tag webha; "
         "rm -rf /root/.cache/restic",
     )
-    assert "1 snapshots" in output
+    assert "2 snapshots" in output
     check_that_mistakes_keep_the_target(data, wrong_host_key[-1])
 
 
@@ -78,6 +113,32 @@ def check_that_mistakes_keep_the_target(options: tuple[str, ...], wrong_host_key
     ):
         assert phrase in expect_refusal("tasks/backups.py", *options, "--data", mistake)
         assert everywhere(HASH_CREDENTIALS) == installed
+
+
+@NEEDS_REST_SERVER
+@pytest.mark.parametrize("is_append_only", [False, True])
+def test_password_of_a_rest_repository_changes_as_the_manual_says(
+    tmp_path: Path, old_password: str, is_append_only: bool
+) -> None:
+    with run_rest_server(tmp_path, GATEWAY, network.build_hub_command(), is_append_only=is_append_only) as server:
+        secrets = {"backup_rest_password": PASSWORD, "backup_rest_certificate": server.certificate.read_text()}
+        for name, text in secrets.items():
+            write_secret_file(name, text, SECRETS_DIR)
+        options = ("--data", f"backup_target={server.target}", "--data", f"backup_append_only={is_append_only}")
+        try:
+            converge("tasks/backup.py", *options)
+            if is_append_only:
+                command = ["restic", "--no-cache", "-r", server.repository, "key", "passwd"]
+                environment = os.environ | {"RESTIC_PASSWORD": old_password}
+                subprocess.run(command, input=NEW_PASSWORD.encode(), env=environment, check=True)
+            else:
+                change_password_on_a_node()
+            check_that_a_deploy_adopts_the_new_password(options)
+            assert len(list(server.repository.glob("keys/*"))) == 1
+        finally:
+            on("nodoha", f"rm -rf {DOCROOT}/.webha-backup")
+            for name in secrets:
+                (SECRETS_DIR / name).unlink()
 
 
 def test_status_names_the_last_restore_point_only_if_the_new_target_has_it() -> None:
