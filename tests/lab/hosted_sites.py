@@ -62,13 +62,16 @@ class HostedSites:
 
 
 @pytest.fixture(scope="module")
-def sites() -> HostedSites:
+def sites(request: pytest.FixtureRequest) -> Iterator[HostedSites]:
     cluster = HostedSites()
-    if not FOLDER:
+    machines = None if FOLDER else request.getfixturevalue("machines")
+    if machines:
         nodes.on("nodoha", f"rm -rf {TARGET}; mkdir {TARGET}")
         cluster.run("deploy")
         cluster.run("copy", "main", "test", "--no-before")
-    return cluster
+    yield cluster
+    if machines:
+        machines.state = None  # a module that accepts any cluster still expects only one site
 
 
 def build_curl(site: str, path: str = "") -> str:
