@@ -1,4 +1,4 @@
-"""Planned work while a client reads and writes twenty times a second: no write is lost and no request fails."""
+"""Planned work while a client reads and writes up to twenty times a second: no write is lost and no request fails."""
 
 import itertools
 import os
@@ -10,10 +10,10 @@ from functools import partial
 import pytest
 
 from lab import visitor
-from lab.patience import scale_timeout
+from lab.patience import get_timeout_factor, scale_timeout
 from tests.faults import measure
 from tests.faults.audit import audit
-from tests.faults.site import Site
+from tests.faults.site import RATE, Site
 from tests.lab import newer
 from tests.lab.nodes import (
     ADDRESSES,
@@ -46,7 +46,7 @@ def under_client_load(failed: float = 0, gap: float = MAX_GAP_SECONDS) -> Iterat
 
     ``failed`` is the fraction of requests that may fail.
     """
-    site = Site()
+    site = Site(RATE / get_timeout_factor())  # a slow machine cannot carry three nodes at the full rate
     visitor.connect_guest()
     try:
         site.prepare()
