@@ -85,10 +85,13 @@ class CounterKeeper:
 
 def check_with_peers(name: str, brick: Path, nodes: Collection[str]) -> None:
     """Ask the running nodes about this brick before glusterd starts it. The heartbeats cover those that start later."""
-    own = read_counters(brick)
+    if name not in read_counters(brick):
+        return
     with ThreadPoolExecutor() as pool:
-        if name in own and is_outdated(name, own, pool.map(_fetch_counters, set(nodes) - {name})):
-            _mark_outdated()
+        reported = list(pool.map(_fetch_counters, set(nodes) - {name}))
+    # Read the own counter last: the brick outlives a restart of glusterd, and counts on while the others answer.
+    if is_outdated(name, read_counters(brick), reported):
+        _mark_outdated()
 
 
 def stop_gluster(root: str) -> None:

@@ -66,3 +66,20 @@ def test_brick_that_was_off_or_is_new_keeps_running(cluster):
     cluster.run("abc")
     assert cluster.stopped == []
     assert counters.read_counters(cluster.folder / "a")["c"] > before
+
+
+@pytest.mark.parametrize("is_reverted", [False, True])
+def test_start_of_glusterd_tells_a_reverted_brick_from_one_that_counts_on_while_its_peers_answer(
+    cluster, monkeypatch, is_reverted
+):
+    def answer_slowly(node):
+        cluster.run("ab" if is_reverted else "abc")
+        return counters.read_counters(cluster.folder / node)
+
+    snapshot = cluster.take_snapshot("c")
+    cluster.run("abc")
+    for path, content in snapshot.items() if is_reverted else ():
+        path.write_bytes(content)
+    monkeypatch.setattr(counters, "_fetch_counters", answer_slowly)
+    counters.check_with_peers("c", cluster.folder / "c", ["a", "c"])
+    assert counters.OUTDATED_MARKER_PATH.exists() is is_reverted
