@@ -6,7 +6,7 @@ from pathlib import Path
 
 from webha_node.galera import grastate
 from webha_node.galera.machine import remove_blank_transaction_log
-from webha_node.gluster import heal_pause
+from webha_node.gluster import counters, heal_pause
 from webha_node.system.commands import capture_stdout, run, wait_until
 from webha_node.system.hints import TaskHint
 from webha_node.upkeep.outdated import needs_reboot
@@ -110,6 +110,8 @@ def start_unit(unit: str) -> None:
     run("systemctl", "reset-failed", unit)
     process = run("systemctl", "start", unit, seconds=START_TIMEOUT_SECONDS)
     require_success(process, f"{unit} does not start", f"journalctl -u {unit}")
+    if unit == GLUSTERD_UNIT and counters.OUTDATED_MARKER_PATH.exists():  # systemd skips the start and reports success
+        raise UpkeepError(f"its brick has gone back in time, so Gluster stays off: run {TaskHint('repair')} first")
 
 
 def stop_units(*units: str) -> None:

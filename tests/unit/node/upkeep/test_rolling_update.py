@@ -41,6 +41,13 @@ def node(tmp_path, monkeypatch):
     return state
 
 
+@pytest.mark.usefixtures("node")
+def test_restart_stops_at_once_and_advises_a_repair_if_the_brick_keeps_glusterd_off(tmp_path, monkeypatch):
+    monkeypatch.setattr(services.counters, "OUTDATED_MARKER_PATH", tmp_path)
+    with pytest.raises(UpkeepError, match=r"gone back in time.*repair"):
+        rolling_update.upgrade_and_restart_node(VALUES, upgrade=False, restart=True, reboot="never")
+
+
 def test_standby_of_an_unattended_upgrade_does_not_outlast_a_crash(node, monkeypatch):
     node.stale, attributes = {"cron.service"}, []
     monkeypatch.setattr(rolling_update.drain, "drain_virtual_ip", lambda _: "")
