@@ -125,16 +125,17 @@ def test_password_of_a_rest_repository_changes_as_the_manual_says(
         for name, text in secrets.items():
             write_secret_file(name, text, SECRETS_DIR)
         options = ("--data", f"backup_target={server.target}", "--data", f"backup_append_only={is_append_only}")
+        key_command = ["restic", "--no-cache", "-r", str(server.repository), "key"]
+        environment = os.environ | {"RESTIC_PASSWORD": old_password}
         try:
             converge("tasks/backup.py", *options)
             if is_append_only:
-                command = ["restic", "--no-cache", "-r", server.repository, "key", "passwd"]
-                environment = os.environ | {"RESTIC_PASSWORD": old_password}
-                subprocess.run(command, input=NEW_PASSWORD.encode(), env=environment, check=True)
+                subprocess.run([*key_command, "passwd"], input=NEW_PASSWORD.encode(), env=environment, check=True)
             else:
                 change_password_on_a_node()
             check_that_a_deploy_adopts_the_new_password(options)
-            assert len(list(server.repository.glob("keys/*"))) == 1
+            listing = subprocess.run([*key_command, "list"], env=environment, capture_output=True, check=False)
+            assert b"wrong password" in listing.stderr
         finally:
             on("nodoha", f"rm -rf {DOCROOT}/.webha-backup")
             for name in secrets:
