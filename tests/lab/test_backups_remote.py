@@ -17,7 +17,7 @@ from tests.lab.restorepoints import parse_restore_point_id, provide_backup_targe
 from tests.rest_server import NEEDS_REST_SERVER, PASSWORD, run_rest_server
 from webha.secrets.credentials import write_secret_file
 
-pytestmark = [pytest.mark.needs("deployed"), pytest.mark.any_release]
+pytestmark = [pytest.mark.needs("deployed"), pytest.mark.spoils, pytest.mark.any_release]
 HASH_CREDENTIALS = "sha256sum /etc/webha/backup.*"
 SECRETS_DIR, NEW_PASSWORD = ROOT / "secrets", "it's a $new one #1"
 
