@@ -33,11 +33,7 @@ def find_cluster_problems(
     status = pacemaker.query_status()
     if status is None:
         return ["Pacemaker does not answer"]
-    return [
-        *find_node_problems(values, status, _query_ready_scores() if serving else None, {*without, *apart}),
-        *find_database_problems(values, without),
-        *find_volume_problems(values, without),
-    ]
+    return _find_problems(values, status, _query_ready_scores() if serving else None, without, apart)
 
 
 def find_problems_among_ready_nodes(values: Values, *, serving: bool = True) -> list[str]:
@@ -47,10 +43,20 @@ def find_problems_among_ready_nodes(values: Values, *, serving: bool = True) -> 
         return ["Pacemaker does not answer"]
     scores = _query_ready_scores()
     unready = [name for name in values.nodes if name != values.name and _describe_unready_node(name, status, scores)]
+    return _find_problems(values, status, scores if serving else None, unready)
+
+
+def _find_problems(
+    values: Values,
+    status: pacemaker.PacemakerStatus,
+    ready: dict[str, str] | None,
+    without: Collection[str],
+    apart: Collection[str] = (),
+) -> list[str]:
     return [
-        *find_node_problems(values, status, scores if serving else None, unready),
-        *find_database_problems(values, unready),
-        *find_volume_problems(values, unready),
+        *find_node_problems(values, status, ready, {*without, *apart}),
+        *find_database_problems(values, without),
+        *find_volume_problems(values, without),
     ]
 
 
