@@ -59,6 +59,7 @@ _REMEDIES = {  # keyed by Neutron's error type
     "RevisionNumberConstraintFailed": "another client changed the resource at the same time: run this again",
     "RevisionNumberMismatch": "another client changed the resource at the same time: run this again",
     "PolicyNotAuthorized": "this cloud does not let the project do that: ask its administrator to allow it",
+    "SecurityGroupInUse": "detach it from the ports that 'openstack port list --security-group ID' shows, and retry",
     "FloatingIPPortAlreadyAssociated": "run this again",
     "IpAddressGenerationFailure": "the network has no free address left: free one, or ask the cloud's administrator",
 }

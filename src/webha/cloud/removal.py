@@ -17,14 +17,20 @@ from webha.cloud.state import Cloud, FloatingIp, Port
 def plan_previous_vip_removal(cloud: Cloud, desired: DesiredCloud, knows_members: bool = False) -> list[NeutronRequest]:
     """Return the requests that remove the managed ports and address pairs of previous virtual IPs.
 
-    With ``knows_members``, ``desired`` has all of the cluster's nodes, so the ports of other machines lose their pairs.
+    With ``knows_members``, ``desired`` has all of the cluster's nodes, so the ports of former nodes lose their pairs
+    and the managed security group.
     """
     if cloud.problem:
         raise ValueError(cloud.problem)
     ports = [port for port in find_removable_ports(cloud, desired) if not port.has_address(desired.vip)]
     addresses = [address for _, address in desired.nodes]
     members = [port for port in cloud.ports if not knows_members or any(map(port.has_address, addresses))]
-    return [*_plan_address_pair_removal(cloud, desired, members), *map(_build_port_delete_request, ports)]
+    former_members = [port for port in cloud.ports if desired.pair_tag in port.tags and port not in members]
+    return [
+        *_plan_address_pair_removal(cloud, desired, members),
+        *_plan_group_detachment(cloud, desired, former_members),
+        *map(_build_port_delete_request, ports),
+    ]
 
 
 def plan_full_removal(cloud: Cloud, desired: DesiredCloud) -> list[NeutronRequest]:
@@ -36,21 +42,28 @@ def plan_full_removal(cloud: Cloud, desired: DesiredCloud) -> list[NeutronReques
         raise ValueError(cloud.problem)
     ports = find_removable_ports(cloud, desired)
     groups = [group for group in cloud.groups if cloud_groups.is_managed_group(group, desired)]
-    managed_group_ids = {group.id for group in groups}
     requests: list[NeutronRequest] = []
     for floating_ip in cloud.floating:
         requests += _plan_floating_ip_removal(cloud, floating_ip, desired)
     requests += _plan_address_pair_removal(cloud, desired, members=[])
     requests += map(_build_port_delete_request, ports)
-    for port in cloud.ports:
-        if managed_group_ids & set(port.groups) and port not in ports:
-            description = f"detach {', '.join(group.name for group in groups)} from port {port.label}"
-            changes = {"security_groups": [group_id for group_id in port.groups if group_id not in managed_group_ids]}
-            requests.append(NeutronRequest(description, "PUT", f"/ports/{port.id}", {"port": changes}))
+    requests += _plan_group_detachment(cloud, desired, [port for port in cloud.ports if port not in ports])
     return requests + [
         NeutronRequest(f"remove security group {group.name}", "DELETE", f"/security-groups/{group.id}")
         for group in groups
     ]
+
+
+def _plan_group_detachment(cloud: Cloud, desired: DesiredCloud, ports: list[Port]) -> list[NeutronRequest]:
+    groups = [group for group in cloud.groups if cloud_groups.is_managed_group(group, desired)]
+    managed_group_ids = {group.id for group in groups}
+    requests: list[NeutronRequest] = []
+    for port in ports:
+        if managed_group_ids & set(port.groups):
+            description = f"detach {', '.join(group.name for group in groups)} from port {port.label}"
+            changes = {"security_groups": [group_id for group_id in port.groups if group_id not in managed_group_ids]}
+            requests.append(NeutronRequest(description, "PUT", f"/ports/{port.id}", {"port": changes}))
+    return requests
 
 
 def _build_port_delete_request(port: Port) -> NeutronRequest:

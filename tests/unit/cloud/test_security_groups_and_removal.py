@@ -324,3 +324,16 @@ def test_changing_the_virtual_ip_keeps_the_old_ips_openstack_port_if_it_was_crea
         )
         == []
     )
+
+
+def test_removed_node_loses_the_clusters_security_group_which_a_reset_could_not_delete_otherwise():
+    ports = [replace(port, tags=frozenset({PAIR_TAG})) for port in node_ports(groups=("default", "sg"))]
+    cloud = project_with_groups(build_group(), ports=(*ports, unmanaged_port(groups=("sg",))))
+    desired = replace(DESIRED_WITH_GROUP, nodes=DESIRED.nodes[:2])
+    untagged, detached = plan_previous_vip_removal(cloud, desired, knows_members=True)
+    assert list_verbs_and_paths([untagged, detached]) == [
+        ("DELETE", f"/ports/port-nodoha3/tags/{PAIR_TAG}"),
+        ("PUT", "/ports/port-nodoha3"),
+    ]
+    assert detached.body == {"port": {"security_groups": ["default"]}}
+    assert plan_previous_vip_removal(cloud, desired) == []
