@@ -1,6 +1,5 @@
 """Planning of the Neutron requests that remove managed resources, on reset or a change of virtual IP."""
 
-from webha.cloud import security_groups as cloud_groups
 from webha.cloud.decisions import (
     DesiredCloud,
     NeutronRequest,
@@ -11,7 +10,8 @@ from webha.cloud.decisions import (
     is_managed,
 )
 from webha.cloud.floating_ips import build_disassociate_request
-from webha.cloud.state import Cloud, FloatingIp, Port
+from webha.cloud.security_groups import is_managed_group
+from webha.cloud.state import Cloud, FloatingIp, Port, SecurityGroup
 
 
 def plan_previous_vip_removal(cloud: Cloud, desired: DesiredCloud, knows_members: bool = False) -> list[NeutronRequest]:
@@ -24,13 +24,13 @@ def plan_previous_vip_removal(cloud: Cloud, desired: DesiredCloud, knows_members
         raise ValueError(cloud.problem)
     ports = [port for port in find_removable_ports(cloud, desired) if not port.has_address(desired.vip)]
     addresses = [address for _, address in desired.nodes]
-    members = [port for port in cloud.ports if not knows_members or any(map(port.has_address, addresses))]
-    former_members = [port for port in cloud.ports if desired.pair_tag in port.tags and port not in members]
-    return [
-        *_plan_address_pair_removal(cloud, desired, members),
-        *_plan_group_detachment(cloud, desired, former_members),
-        *map(_build_port_delete_request, ports),
-    ]
+    requests: list[NeutronRequest] = []
+    for port in cloud.ports:
+        if not knows_members or any(map(port.has_address, addresses)):
+            requests += _plan_port_cleanup(port, desired, [], keeps_vip=True)
+        elif _find_pair_tags(port, desired):
+            requests += _plan_port_cleanup(port, desired, _list_managed_groups(cloud, desired))
+    return [*requests, *map(_build_port_delete_request, ports)]
 
 
 def plan_full_removal(cloud: Cloud, desired: DesiredCloud) -> list[NeutronRequest]:
@@ -41,29 +41,18 @@ def plan_full_removal(cloud: Cloud, desired: DesiredCloud) -> list[NeutronReques
     if cloud.problem:
         raise ValueError(cloud.problem)
     ports = find_removable_ports(cloud, desired)
-    groups = [group for group in cloud.groups if cloud_groups.is_managed_group(group, desired)]
+    groups = _list_managed_groups(cloud, desired)
     requests: list[NeutronRequest] = []
     for floating_ip in cloud.floating:
         requests += _plan_floating_ip_removal(cloud, floating_ip, desired)
-    requests += _plan_address_pair_removal(cloud, desired, members=[])
+    for port in cloud.ports:
+        if port not in ports:
+            requests += _plan_port_cleanup(port, desired, groups)
     requests += map(_build_port_delete_request, ports)
-    requests += _plan_group_detachment(cloud, desired, [port for port in cloud.ports if port not in ports])
     return requests + [
         NeutronRequest(f"remove security group {group.name}", "DELETE", f"/security-groups/{group.id}")
         for group in groups
     ]
-
-
-def _plan_group_detachment(cloud: Cloud, desired: DesiredCloud, ports: list[Port]) -> list[NeutronRequest]:
-    groups = [group for group in cloud.groups if cloud_groups.is_managed_group(group, desired)]
-    managed_group_ids = {group.id for group in groups}
-    requests: list[NeutronRequest] = []
-    for port in ports:
-        if managed_group_ids & set(port.groups):
-            description = f"detach {', '.join(group.name for group in groups)} from port {port.label}"
-            changes = {"security_groups": [group_id for group_id in port.groups if group_id not in managed_group_ids]}
-            requests.append(NeutronRequest(description, "PUT", f"/ports/{port.id}", {"port": changes}))
-    return requests
 
 
 def _build_port_delete_request(port: Port) -> NeutronRequest:
@@ -91,28 +80,38 @@ def _plan_floating_ip_removal(cloud: Cloud, floating_ip: FloatingIp, desired: De
     return untag_requests
 
 
-def _plan_address_pair_removal(cloud: Cloud, desired: DesiredCloud, members: list[Port]) -> list[NeutronRequest]:
-    """Return the requests that remove the managed address pairs, except the virtual IP's on the ``members``.
+def _plan_port_cleanup(
+    port: Port, desired: DesiredCloud, groups: list[SecurityGroup], *, keeps_vip: bool = False
+) -> list[NeutronRequest]:
+    """Return the requests that take the managed address pairs and the ``groups`` off a port.
 
-    The tags on each port name the addresses that this project added.
+    The port's tags name the addresses that this project added. They are removed last, so that the next run still finds
+    the port if this one is interrupted.
     """
+    tag_by_address = _find_pair_tags(port, desired)
+    if keeps_vip:
+        tag_by_address.pop(desired.vip, None)
+    untags = tuple(
+        build_untag_request("ports", port.id, tag_name, f"untag port {port.label}")
+        for tag_name in tag_by_address.values()
+    )
+    changes: dict[str, object] = {}
+    descriptions = []
+    managed_pairs = [find_managed_pair(port, address) for address in tag_by_address]
+    if any(managed_pairs):
+        changes["allowed_address_pairs"] = [pair for pair in port.pairs if pair not in managed_pairs]
+        descriptions.append(f"take {', '.join(tag_by_address)} off the allowed address pairs of port {port.label}")
+    if attached := {group.id: group.name for group in groups if group.id in port.groups}:
+        changes["security_groups"] = [group_id for group_id in port.groups if group_id not in attached]
+        descriptions.append(f"detach {', '.join(attached.values())} from port {port.label}")
+    return [build_port_update(port, ", and ".join(descriptions), changes, untags)] if changes else list(untags)
+
+
+def _find_pair_tags(port: Port, desired: DesiredCloud) -> dict[str, str]:
+    """Return the port's tags that mark a managed address pair, by address."""
     prefix = f"{desired.tag}-pair-"
-    requests: list[NeutronRequest] = []
-    for port in cloud.ports:
-        tag_by_address = {
-            tag_name.removeprefix(prefix): tag_name for tag_name in sorted(port.tags) if tag_name.startswith(prefix)
-        }
-        if port in members:
-            tag_by_address.pop(desired.vip, None)
-        managed_pairs = [find_managed_pair(port, address) for address in tag_by_address]
-        pairs = [pair for pair in port.pairs if pair not in managed_pairs]
-        untags = tuple(
-            build_untag_request("ports", port.id, tag_name, f"untag port {port.label}")
-            for tag_name in tag_by_address.values()
-        )
-        if len(pairs) < len(port.pairs):
-            description = f"take {', '.join(tag_by_address)} off the allowed address pairs of port {port.label}"
-            requests.append(build_port_update(port, description, {"allowed_address_pairs": pairs}, untags))
-        else:
-            requests += untags
-    return requests
+    return {tag_name.removeprefix(prefix): tag_name for tag_name in sorted(port.tags) if tag_name.startswith(prefix)}
+
+
+def _list_managed_groups(cloud: Cloud, desired: DesiredCloud) -> list[SecurityGroup]:
+    return [group for group in cloud.groups if is_managed_group(group, desired)]

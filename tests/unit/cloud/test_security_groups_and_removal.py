@@ -330,10 +330,11 @@ def test_removed_node_loses_the_clusters_security_group_which_a_reset_could_not_
     ports = [replace(port, tags=frozenset({PAIR_TAG})) for port in node_ports(groups=("default", "sg"))]
     cloud = project_with_groups(build_group(), ports=(*ports, unmanaged_port(groups=("sg",))))
     desired = replace(DESIRED_WITH_GROUP, nodes=DESIRED.nodes[:2])
-    untagged, detached = plan_previous_vip_removal(cloud, desired, knows_members=True)
-    assert list_verbs_and_paths([untagged, detached]) == [
-        ("DELETE", f"/ports/port-nodoha3/tags/{PAIR_TAG}"),
-        ("PUT", "/ports/port-nodoha3"),
-    ]
+    (detached,) = plan_previous_vip_removal(cloud, desired, knows_members=True)
     assert detached.body == {"port": {"security_groups": ["default"]}}
+    # The tag goes last: without it, the run after an interrupted one would not find the port.
+    assert list_verbs_and_paths([detached, *detached.then]) == [
+        ("PUT", "/ports/port-nodoha3"),
+        ("DELETE", f"/ports/port-nodoha3/tags/{PAIR_TAG}"),
+    ]
     assert plan_previous_vip_removal(cloud, desired) == []
