@@ -17,6 +17,11 @@ from webha.settings.tables import CONTROL_KEYS, FILE_KEYS, INVENTORY_FIELDS, SOU
 from webha_node.system.hints import OptionHint
 from webha_node.system.task_commands import Scope
 
+_INSTALL_MINIMUM_VERSION = (
+    f"In your clone of the package, run 'git checkout {MINIMUM_COMMIT} && pip install .'. With pipx or uv, install "
+    f"git+ADDRESS@{MINIMUM_COMMIT} with --force instead."
+)
+
 
 @dataclass(frozen=True)
 class Comparison:
@@ -221,9 +226,9 @@ def describe_outdated_cluster(recorded_version: str, program_versions: Collectio
         return ""
     return (
         f"the cluster was deployed with a version of pyinfra-webha before {MINIMUM_VERSION}, which this one cannot "
-        f"upgrade. In your clone of the package, run 'git checkout {MINIMUM_COMMIT} && pip install .'. Follow that "
-        "version's CHANGELOG.md, and run 'webha refresh' and 'webha deploy' in this folder. Then install this version "
-        "again, and repeat both commands (docs/upgrade-webha.md)"
+        f"upgrade. {_INSTALL_MINIMUM_VERSION} Follow that version's CHANGELOG.md, and run 'webha refresh' and "
+        "'webha deploy' in this folder. Then install this version again, and repeat both commands "
+        "(docs/upgrade-webha.md)"
     )
 
 
@@ -233,10 +238,9 @@ def describe_removed_mode(node_names: Collection[str]) -> str:
         return ""
     return (
         f'Apache on {", ".join(node_names)} uses mod_php or htaccess = "access", which this version of pyinfra-webha '
-        f"no longer has. In your clone of the package, run 'git checkout {MINIMUM_COMMIT} && pip install .'. In this "
-        'folder, set php_handler = "fpm", htaccess = "all" and site_code = "local", and run \'webha refresh\', '
-        "'webha update' and 'webha deploy'. Then install this version again, and run 'webha refresh' and "
-        "'webha deploy' (docs/upgrade-webha.md)"
+        f'no longer has. {_INSTALL_MINIMUM_VERSION} In this folder, set php_handler = "fpm", htaccess = "all" and '
+        "site_code = \"local\", and run 'webha refresh', 'webha update' and 'webha deploy'. Then install this version "
+        "again, and run 'webha refresh' and 'webha deploy' (docs/upgrade-webha.md)"
     )
 
 
