@@ -148,9 +148,13 @@ class ClusterView:
 
     @property
     def sender_rank(self) -> int:
-        """The number of nodes that get to send an alert before this one. The active node goes first."""
+        """The number of nodes that get to send an alert before this one.
+
+        The active node goes first. Nodes whose alerts are suppressed, as after a boot, go last.
+        """
         sender_order = sorted(
-            (name for name in self.nodes if name in self.reports), key=lambda name: name != self.active_node
+            (name for name in self.nodes if name in self.reports),
+            key=lambda name: (bool(self.reports[name].work), name != self.active_node),
         )
         return sender_order.index(self.name)
 

@@ -30,7 +30,7 @@ class SimulatedCluster:
 
     ``down`` maps a node, and ``faults`` a (node, code), to its start time. ``mute`` nodes run no monitor, ``cut_off``
     nodes reach no mail server, and ``silent`` members have not reported yet. ``work`` describes planned work, such as a
-    deploy.
+    deploy. ``starting`` nodes have just booted, and send no alerts yet.
     """
 
     now: float = 1000.0
@@ -41,6 +41,7 @@ class SimulatedCluster:
     silent: set[str] = field(default_factory=set)
     unverified: dict[str, tuple[str, ...]] = field(default_factory=dict)  # by node, the codes without a result
     work: str = ""
+    starting: set[str] = field(default_factory=set)
     sent: list[SentAlert] = field(default_factory=list)
     active_node: str | None = NODES[0]
 
@@ -103,15 +104,16 @@ class SimulatedCluster:
                 self.problems(node),
                 node == self.active_node,
                 self.can_serve(node),
+                work="this node has just started" if node in self.starting else self.work,
                 marks=self.known_marks[node],
                 unverified=self.unverified.get(node, ()),
             )
             for node in members
             if node not in self.silent
         }
-        for name in reports:
+        for name, report in reports.items():
             if name not in self.mute:
-                self.send_alerts(name, ClusterView(name, NODES, reports, work=self.work))
+                self.send_alerts(name, ClusterView(name, NODES, reports, work=report.work))
 
     def send_alerts(self, name: str, view: ClusterView) -> None:
         waiting = self.waiting[name]

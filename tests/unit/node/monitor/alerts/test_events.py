@@ -48,6 +48,17 @@ def test_power_cut_of_the_active_node_is_alerted_by_the_new_active_node():
     assert cluster.sent[0].node == B
 
 
+@pytest.mark.parametrize("silent_seconds", range(5, 125, 5))
+def test_new_active_node_that_has_just_booted_neither_delays_nor_repeats_the_alert(silent_seconds):
+    cluster = SimulatedCluster(starting={B}).run(60)
+    cluster.down[A] = started_at = cluster.now
+    cluster.run(silent_seconds)
+    cluster.starting.clear()
+    cluster.run(300)
+    assert cluster.list_alerts() == [((A,), ())]
+    assert cluster.sent[0].at - started_at <= 40
+
+
 def test_last_node_without_quorum_alerts_that_the_site_is_down():
     cluster = SimulatedCluster().run(60)
     cluster.down |= {A: cluster.now, B: cluster.now}
