@@ -123,7 +123,9 @@ def test_status_of_a_healthy_cluster_reports_every_component_as_healthy(
         "backup",
     ]
     assert all(layer["healthy"] and not layer["problems"] for layer in report["layers"].values())
-    lines = [line for line in screen.splitlines() if "whether there are updates" not in line]  # the lab has no internet
+    # The lab has no internet, and a saved cluster can be old enough for the reminder of its first drill.
+    notes = ("whether there are updates", "note: no restore point was ever tested")
+    lines = [line for line in screen.splitlines() if not any(note in line for note in notes)]
     layers, rest = lines[: len(report["layers"])], lines[len(report["layers"]) :]
     assert [line.split()[1] for line in layers] == ["healthy"] * len(layers)
     if report["slow_checks_age"]:
